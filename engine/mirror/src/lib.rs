@@ -15,12 +15,14 @@ mod new_copy;
 mod owner;
 mod policy;
 mod position;
+mod probe;
 mod records;
 mod replay;
 mod settings;
 mod source;
 mod status;
 mod syncs;
+mod tail;
 mod topics;
 mod translation;
 

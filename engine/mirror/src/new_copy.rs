@@ -37,10 +37,14 @@ impl<P: Platform> Shared<P> {
         let config = &self.config;
         for topic in partitions.iter().map(|partition| &partition.topic).collect::<BTreeSet<_>>() {
             tracing::warn!(
-                "{config}: {} in {} no longer has what was mirrored, because it was deleted; copying {topic} again from its beginning",
+                "{config}: {} in {} no longer has what was mirrored, because it was deleted or truncated; copying {topic} again from its beginning",
                 config.remote(topic),
                 config.target
             );
+        }
+        // The whole target may have been replaced.
+        if let Some(topic) = config.new_offsets_topic() {
+            self.target.create(topic, "offset.storage.replication.factor").await?;
         }
         if config.checkpoints.is_some() {
             self.create_checkpoints_topic().await?;
@@ -55,14 +59,23 @@ impl<P: Platform> Shared<P> {
         let (config, target) = (&self.config, &self.target);
         let _turn = self.checkpoints_turn.acquire().await;
         let mut resets = Vec::new();
-        for (group, mut own) in stored(config, target).await {
-            own.retain(|partition, _| remotes.contains(partition));
+        // The target may have lost checkpoints that this process still has, and has synced.
+        let mut all = BTreeMap::<String, Vec<Checkpoint>>::new();
+        let stored = stored(config, target).await;
+        for (group, own) in stored.into_iter().chain(self.checkpoints.borrow().clone()) {
+            all.entry(group)
+                .or_default()
+                .extend(own.into_values().filter(|old| remotes.contains(&old.partition)));
+        }
+        for (group, mut own) in all {
+            own.sort_by_key(|old| (old.partition.clone(), old.downstream));
+            own.dedup();
             let reset = |old: &Checkpoint| Checkpoint {
                 upstream: Offset::ZERO,
                 downstream: Offset::ZERO,
                 ..old.clone()
             };
-            resets.extend(own.values().map(reset));
+            resets.extend(own.iter().map(reset));
             if own.is_empty() || config.sync_groups.is_none() {
                 continue;
             }
@@ -70,7 +83,7 @@ impl<P: Platform> Shared<P> {
             let committed = target.ask(async || target.admin.list_group_offsets(&group).await).await;
             let committed: BTreeMap<_, _> =
                 committed.into_iter().map(|one| (one.partition, one.offset)).collect();
-            let synced = own.values().filter(|old| committed.get(&old.partition) == Some(&old.downstream));
+            let synced = own.iter().filter(|old| committed.get(&old.partition) == Some(&old.downstream));
             let offsets: Vec<_> = synced.map(|old| to_commit(&reset(old))).collect();
             if !offsets.is_empty()
                 && let Some(error) = target.admin.alter_group_offsets(&group, offsets).await.error()

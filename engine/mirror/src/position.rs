@@ -8,6 +8,8 @@ use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::{TopicId, TopicPartition};
 use tribunal_engine::offset::Offset;
 
+use crate::probe::Mark;
+
 /// The name under which MirrorMaker stores the offsets.
 pub(crate) const CONNECTOR: &str = "MirrorSourceConnector";
 
@@ -41,6 +43,10 @@ pub(crate) struct Ids {
 pub(crate) struct Stored {
     /// Where to continue. It is past transaction markers and aborted records, so that their deletion is no loss.
     pub(crate) position: Position,
+    /// The last record that was copied. A source that was restored has another one there.
+    pub(crate) last: Option<Mark>,
+    /// The copy has reached at least this offset.
+    pub(crate) remote_end: Offset,
     topic_id: Option<String>,
     remote_topic_id: Option<String>,
 }
@@ -55,6 +61,8 @@ impl Stored {
     pub(crate) fn new(position: Position, ids: Ids) -> Stored {
         Stored {
             position,
+            last: None,
+            remote_end: Offset::ZERO,
             topic_id: Some(ids.source.0.to_string()),
             remote_topic_id: Some(ids.remote.0.to_string()),
         }
@@ -62,6 +70,7 @@ impl Stored {
 
     pub(crate) fn decode(value: &Value) -> Option<Stored> {
         let text = |name: &str| Some(value.get(name)?.as_str()?.to_owned());
+        let number = |name: &str| value.get(name)?.as_integer();
         // For MirrorMaker, -1 means that nothing is stored.
         let first = if value.get("topic_id").is_some() { -1 } else { 0 };
         let offset =
@@ -70,18 +79,28 @@ impl Stored {
             value.get("leader_epoch").and_then(Value::as_integer).and_then(|epoch| epoch.try_into().ok());
         Some(Stored {
             position: Position { offset, leader_epoch: epoch.map_or(LeaderEpoch::NONE, LeaderEpoch) },
+            last: number("last_offset")
+                .map(Offset)
+                .zip(number("last_checksum").and_then(|sum| sum.try_into().ok())),
+            remote_end: number("remote_end").map_or(Offset::ZERO, Offset),
             topic_id: text("topic_id"),
             remote_topic_id: text("remote_topic_id"),
         })
     }
 
     pub(crate) fn encode(self) -> Value {
-        Value::structure([
+        let position = Value::structure([
             ("offset", (self.position.offset.0 - 1).into()),
             ("leader_epoch", i64::from(self.position.leader_epoch.0).into()),
             ("topic_id", self.topic_id.map_or(Value::Null, Value::from)),
             ("remote_topic_id", self.remote_topic_id.map_or(Value::Null, Value::from)),
-        ])
+        ]);
+        self.last.into_iter().fold(position, |position, (offset, checksum)| {
+            position
+                .with("last_offset", offset.0)
+                .with("last_checksum", i64::from(checksum))
+                .with("remote_end", self.remote_end.0)
+        })
     }
 
     /// Whether MirrorMaker or an earlier release has stored it.

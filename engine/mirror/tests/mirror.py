@@ -3,9 +3,12 @@
 import itertools
 import json
 import multiprocessing
+import random
+import shutil
 import signal
 import socket
 import struct
+import subprocess
 import time
 import unittest
 from contextlib import closing
@@ -222,6 +225,13 @@ class Positions(Flow):
         self.assertEqual(numbers(read(WEST, self.remote)), list(range(500)))
         self.assertIn("would lose 0 records", self.verdict()[0])
 
+    def test_the_status_says_what_a_group_that_was_reset_would_skip(self):
+        self.mirrored(100)
+        commit(self.east, self.group, self.topic, 100)
+        self.wait_for("the synced offset", lambda: committed(WEST, self.group, self.remote) == 100)
+        commit(self.east, self.group, self.topic, 20)
+        self.assertIn(f"The group {self.group} would skip 80 records", self.verdict()[0])
+
     def test_the_deletion_of_markers_and_aborted_records_is_no_loss(self):
         create(self.east, self.topic)
         mirror = self.start()
@@ -333,6 +343,69 @@ class Positions(Flow):
         mirror = self.mirrored(10)
         self.store({"offset": 9})
         self.fails(mirror, "MirrorMaker or an earlier release of Tribunal also runs this flow")
+
+
+class Restores(Flow):
+    """One cluster keeps its data in a directory, and its ports."""
+
+    def restart(self, change=lambda: None):
+        self.server.terminate()
+        self.server.wait(60)
+        change()
+        serve = ["serve", "--port", str(self.port), "--data", "data", "--log-level", "error", "--properties", "cluster.properties"]
+        self.server = self.spawn(serve, stdout=subprocess.PIPE, text=True)
+        self.assertTrue(any(line.startswith("ready:") for line in self.server.stdout))
+
+    def setUp(self):
+        super().setUp()
+        self.port = random.randrange(20000, 26000, 10)
+        self.east = f"127.0.0.1:{self.port}"
+        (self.folder / "cluster.properties").write_text("offsets.topic.num.partitions=1\nauto.create.topics.enable=false\n")
+        self.restart()
+
+    def back_up(self):
+        self.restart(lambda: shutil.copytree(self.folder / "data", self.folder / "backup"))
+
+    def restore(self):
+        self.restart(lambda: (shutil.rmtree(self.folder / "data"), shutil.copytree(self.folder / "backup", self.folder / "data")))
+
+    def test_a_restored_source_is_noticed_after_it_has_grown(self):
+        create(self.east, self.topic)
+        write(self.east, self.topic, range(30))
+        self.back_up()
+        write(self.east, self.topic, range(30, 60))
+        mirror = self.start()
+        self.await_copies(60)
+        self.stop(mirror)
+        self.restore()
+        write(self.east, self.topic, range(100, 150))
+        self.assertIn("has other records than those that were mirrored", self.verdict()[0])
+        self.fails(self.start(), "has other records than those that were mirrored")
+        self.start(**{"on.source.loss": "continue"})
+        self.wait_for("the new records", lambda: set(numbers(read(WEST, self.remote))) >= set(range(100, 150)))
+
+    def test_a_restored_or_wiped_target_is_copied_again_and_no_group_skips(self):
+        copy = f"west.{self.topic}"
+        create(WEST, self.topic)
+        write(WEST, self.topic, range(30))
+        self.start(back=True, **{f"{self.alias}->west.enabled": "false"})
+        self.wait_for("the copy", lambda: len(read(self.east, copy)) == 30)
+        self.back_up()
+        write(WEST, self.topic, range(30, 60))
+        commit(WEST, self.group, self.topic, 60)
+        self.wait_for("the synced offset", lambda: (committed(self.east, self.group, copy) or 0) > 50)
+
+        def is_complete(expected):
+            found = numbers(read(self.east, copy))
+            return set(found) == expected and set(found[committed(self.east, self.group, copy) or 0 :]) >= set(range(60, 110))
+
+        self.restore()
+        write(WEST, self.topic, range(60, 110))
+        self.wait_for("a whole copy", lambda: is_complete(set(range(110))))
+        truncate(WEST, self.topic, 50)
+        self.restart(lambda: shutil.rmtree(self.folder / "data"))
+        self.wait_for("a new copy", lambda: is_complete(set(range(50, 110))))
+        self.wait_for("a stored position", lambda: any(self.topic.encode() in record.key for record in read(self.east, "mm2-offsets.west.internal")))
 
 
 class Topics(Flow):

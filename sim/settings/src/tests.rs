@@ -422,3 +422,11 @@ fn the_settings_of_streams_are_found_behind_the_prefixes_of_frameworks() {
     assert_eq!(found("a.properties", spring), "linger.ms=2 linger.ms=1");
     assert_eq!(found("a.properties", "server.port=80"), "NothingRead");
 }
+
+#[test]
+fn a_hidden_value_keeps_its_anchor() {
+    let text = "services:\n  kafka:\n    image: apache/kafka\n    environment:\n      KAFKA_MIN_INSYNC_REPLICAS: 2\n      \
+        KAFKA_SSL_KEY_PASSWORD: &pw hunter2\n      KAFKA_SSL_KEYSTORE_PASSWORD: *pw\n";
+    let said = shown(&reading("compose.yml", text, Broker), Broker);
+    assert!(said.contains("min.insync.replicas=2@5"), "{said}");
+}

@@ -202,6 +202,11 @@ impl<'t> Builder<'t> {
             Event::Scalar(text, style, anchor, _) => {
                 let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
                 let mut at = self.offset(span.start)..self.offset(span.end);
+                // The span includes an anchor, which must stay when the value is hidden.
+                if let Some(written) = self.text.get(at.clone()).filter(|written| written.starts_with('&')) {
+                    let value = written.trim_start_matches(|c: char| !c.is_whitespace()).trim_start();
+                    at.start = at.end - value.len();
+                }
                 if is_block {
                     // The span includes the line with `|` or `>`.
                     let content = self.text.get(at.clone()).and_then(|block| block.split_once('\n'));

@@ -57,6 +57,7 @@ fn to_json(flow: &FlowConfig, status: Option<&Status>) -> Value {
         json!({
             "group": one.group, "topic": one.partition.topic.as_str(), "partition": one.partition.partition.0,
             "committed": number(one.committed), "checkpoint": number(one.checkpoint), "synced": number(one.synced), "repeats": one.repeats,
+            "skips": one.skips,
         })
     });
     json!({
@@ -161,7 +162,14 @@ fn repeats(flow: &FlowConfig, all: &[GroupStatus]) -> String {
         let condition =
             if own.iter().any(|one| one.synced.is_none()) { " with auto.offset.reset=earliest" } else { "" };
         let group = group.escape_debug();
+        let skips = format::total(own.iter().filter_map(|one| one.skips));
         text += &match own.iter().try_fold(0_u64, |sum, one| Some(sum.saturating_add(one.repeats?))) {
+            _ if skips > 0 => format!(
+                " The group {group} would skip {} that it has not committed in {}, unless it has processed them in {}.",
+                format::plural(skips, "record"),
+                flow.source,
+                flow.target
+            ),
             Some(repeats) => {
                 format!(" The group {group} would repeat {}{condition}.", format::plural(repeats, "record"))
             }

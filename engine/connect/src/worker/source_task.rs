@@ -117,8 +117,9 @@ fn advice(error: &ClientError, bytes: usize, has_key: bool) -> String {
         }
         ClientError::Broker(ErrorCode::MessageTooLarge) => format!(": the record has about {bytes} bytes. Set {of_topic}"),
         ClientError::Broker(ErrorCode::RecordListTooLarge) => format!(". Set segment.bytes of the topic to at least {enough}"),
-        ClientError::Broker(ErrorCode::InvalidRecord) if !has_key => ". The record has no key, as for a TRUNCATE or a table without \
-            one, and a compacted topic refuses that. Set cleanup.policy=delete on the topic until it is written"
+        ClientError::Broker(ErrorCode::InvalidRecord) if !has_key => ". The record has no key, like the event of a TRUNCATE, and a \
+            compacted topic refuses that. Set cleanup.policy=delete on the topic until it is written; for a mirror, also add cleanup.policy \
+            to config.properties.exclude"
             .to_owned(),
         _ => String::new(),
     }

@@ -16,7 +16,9 @@ use tribunal_engine::variant::MirrorBug;
 use crate::ask::PAUSE;
 use crate::flow::Shared;
 use crate::position::{Ids, Stored};
+use crate::probe::{Mark, Sample};
 use crate::replay::Replay;
+use crate::tail::Tail;
 use crate::topics::Mirrored;
 
 /// A partition that is being read.
@@ -25,6 +27,9 @@ struct Reading {
     remote: TopicName,
     ids: Ids,
     replay: Rc<Replay>,
+    tail: Rc<Tail>,
+    /// The last record that was copied.
+    last: Option<Mark>,
     /// Without a position, it begins at the end of the log.
     starts_at_end: bool,
     /// The last position that the worker has been given; `None` if a restart would not begin where this copy has.
@@ -38,7 +43,13 @@ impl Reading {
     fn event(&mut self, copies: Vec<SourceRecord>, position: Position) -> SourceEvent {
         self.reported = Some(position);
         self.replay.reached(position.offset);
-        SourceEvent::new(self.stored_as.clone(), copies).ends_at(Stored::new(position, self.ids).encode())
+        SourceEvent::new(self.stored_as.clone(), copies).ends_at(self.stored(position).encode())
+    }
+
+    fn stored(&self, position: Position) -> Stored {
+        let mut stored = Stored::new(position, self.ids);
+        (stored.last, stored.remote_end) = (self.last, self.tail.end());
+        stored
     }
 }
 
@@ -99,9 +110,13 @@ impl<P: Platform> MirrorSource<P> {
             copy.headers = headers;
         }
         let (shared, replay) = (Rc::clone(&self.shared), Rc::clone(&reading.replay));
+        let tail = Rc::clone(&reading.tail);
         replay.sent(offset);
         copy.on_acknowledged = Some(Box::new(move |written: &RecordMetadata| {
             replay.acknowledged(offset);
+            if let Some(downstream) = written.offset.filter(|_| !shared.config.predicts_mirrormaker) {
+                tail.acknowledged(offset, downstream);
+            }
             shared.acknowledged(&partition, offset, written.offset);
         }));
         copy
@@ -121,7 +136,7 @@ impl<P: Platform> Source for MirrorSource<P> {
             let mut found = self.shared.topics.subscribe();
             _ = self.shared.source.clock().timeout(limit, found.wait_for(|topics| !topics.is_empty())).await;
         }
-        if self.topics.has_changed() {
+        if self.topics.has_changed() || self.reading.values().any(|reading| reading.tail.is_lost()) {
             self.assign().await?;
         }
         self.events.extend(self.consumer.take_events());
@@ -141,18 +156,22 @@ impl<P: Platform> Source for MirrorSource<P> {
         let mut records = self.consumer.poll(limit).await.into_iter().peekable();
         while let Some(partition) = records.peek().map(|first| first.partition.clone()) {
             let (reading, mut copies, mut after) = (&self.reading[&partition], Vec::new(), None);
+            let mut last = None;
             while let Some(record) = records.next_if(|record| record.partition == partition) {
+                if records.peek().is_none_or(|next| next.partition != partition)
+                    && !self.shared.config.predicts_mirrormaker
+                {
+                    last = Some(Sample::of(&record).mark());
+                }
                 after = Some(Position { offset: record.offset.next(), leader_epoch: record.leader_epoch });
                 copies.push(self.copy(record, reading));
             }
             // A poll returns the records of a partition together, and the position may be past a marker that follows them.
             let position = self.consumer.position(&partition).or(after);
-            events.extend(
-                self.reading
-                    .get_mut(&partition)
-                    .zip(position)
-                    .map(|(reading, position)| reading.event(copies, position)),
-            );
+            events.extend(self.reading.get_mut(&partition).zip(position).map(|(reading, position)| {
+                reading.last = last;
+                reading.event(copies, position)
+            }));
         }
         if is_placed(self) && !self.reading.is_empty() {
             self.shared.observer.polled(&|| self.consumer.positions());

@@ -16,19 +16,23 @@ use tribunal_engine::variant::MirrorBug;
 use super::{MirrorSource, Reading};
 use crate::ask::{POLL, partitions_of};
 use crate::position::{Stored, stored_as};
+use crate::probe::{Next, next_records};
 use crate::replay::Replay;
+use crate::tail::Tail;
 use crate::topics::Mirrored;
 
 /// How often the log repeats that a partition cannot be read.
 const REMINDER: Duration = Duration::from_secs(60);
 
 impl<P: Platform> MirrorSource<P> {
-    /// Begins to read new partitions, and those of a topic that was recreated in either cluster.
+    /// Begins to read new partitions, those of a topic that was recreated in either cluster, and those whose copy has lost its end.
     pub(super) async fn assign(&mut self) -> Result<(), Error> {
         let (shared, topics) = (Rc::clone(&self.shared), self.topics.borrow().clone());
         let all = topics.iter().flat_map(|(name, topic)| partitions_of(name, topic.partitions));
         let is_new = |partition: &TopicPartition| {
-            self.reading.get(partition).is_none_or(|reading| reading.ids != topics[&partition.topic].ids)
+            self.reading
+                .get(partition)
+                .is_none_or(|reading| reading.ids != topics[&partition.topic].ids || reading.tail.is_lost())
         };
         let new: Vec<TopicPartition> = all.filter(is_new).collect();
         let ends = self.consumer.end_offsets(new.clone()).await.into_iter();
@@ -44,6 +48,13 @@ impl<P: Platform> MirrorSource<P> {
         }) {
             let what = format!("the topic {} was deleted and created again", partition.topic);
             self.loss(&partition, &what, "mirror the new topic from its beginning")?;
+            restarted.insert(partition);
+        }
+        for partition in self.rewritten(&stored).await {
+            let what =
+                format!("{partition} has other records than those that were mirrored, as after a restore");
+            self.loss(&partition, &what, "mirror it again from its beginning")?;
+            stored.remove(&partition);
             restarted.insert(partition);
         }
         ends.retain(|partition, _| !undecided.contains(partition));
@@ -68,6 +79,8 @@ impl<P: Platform> MirrorSource<P> {
                 reported: stored.filter(|stored| !stored.is_foreign()).map(|stored| stored.position),
                 starts_at_end: shared.config.starts_at_end && !restarted.contains(partition),
                 next_reminder: shared.now(),
+                tail: Rc::new(Tail::new(stored.map_or(Offset::ZERO, |stored| stored.remote_end))),
+                last: stored.and_then(|stored| stored.last),
                 ids,
                 replay,
             };
@@ -85,12 +98,30 @@ impl<P: Platform> MirrorSource<P> {
 
     /// How far a partition has come, in this process or in an earlier one.
     fn last(&self, partition: &TopicPartition) -> Option<Stored> {
-        let own =
-            self.reading.get(partition).and_then(|reading| Some(Stored::new(reading.reported?, reading.ids)));
+        let own = self.reading.get(partition).and_then(|reading| Some(reading.stored(reading.reported?)));
         own.or_else(|| Stored::decode(self.stored.get(&stored_as(&self.shared.config.source, partition))?))
     }
 
-    /// The partitions whose records were copied to a topic that no longer exists, and those of which the target does not say.
+    /// The partitions that have another record in place of the last one that an earlier process has copied. After an unclean election
+    /// it has a later leader epoch, and the consumer finds where the logs diverge.
+    async fn rewritten(&self, stored: &BTreeMap<TopicPartition, Stored>) -> Vec<TopicPartition> {
+        let earlier = stored.iter().filter(|(partition, _)| !self.reading.contains_key(*partition));
+        let marks: BTreeMap<_, _> =
+            earlier.filter_map(|(partition, stored)| Some((partition.clone(), stored.last?.0))).collect();
+        if marks.is_empty() {
+            return Vec::new();
+        }
+        let mut found = next_records(&self.shared.source, &self.shared.config.consumer, marks).await;
+        found.retain(|partition, next| match (*next, &stored[partition]) {
+            (Next::Record(record), Stored { last: Some(mark), position, .. }) => {
+                record.replaces(*mark) && record.leader_epoch <= position.leader_epoch
+            }
+            _ => false,
+        });
+        found.into_keys().collect()
+    }
+
+    /// The partitions whose records were copied to a topic that no longer has them, and those of which the target does not say.
     async fn lost_copies(
         &self,
         stored: &BTreeMap<TopicPartition, Stored>,
@@ -101,6 +132,9 @@ impl<P: Platform> MirrorSource<P> {
         for (partition, stored) in stored {
             match stored.was_copied_to(topics[&partition.topic].ids.remote) {
                 Some(false) => lost.push(partition.clone()),
+                _ if self.reading.get(partition).is_some_and(|reading| reading.tail.is_lost()) => {
+                    lost.push(partition.clone());
+                }
                 None if stored.position.offset > Offset::ZERO => {
                     undecided
                         .insert(config.policy.remote_partition(&config.source, partition), partition.clone());
@@ -145,6 +179,7 @@ impl<P: Platform> MirrorSource<P> {
                         shared.config
                     );
                     self.consumer.seek(&partition, to);
+                    self.reading.entry(partition).and_modify(|reading| reading.last = None);
                 }
                 ConsumerEvent::FetchFailed { partition, error } => self.remind(&partition, error),
                 _ => {}
@@ -189,7 +224,9 @@ impl<P: Platform> MirrorSource<P> {
                 None => {}
             }
             self.consumer.seek(&partition, start);
-            self.reading.entry(partition).and_modify(|reading| reading.reported = None);
+            self.reading
+                .entry(partition)
+                .and_modify(|reading| (reading.reported, reading.last) = (None, None));
             self.next_sweep = shared.now();
         }
         Ok(())

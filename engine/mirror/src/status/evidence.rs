@@ -14,6 +14,7 @@ use tribunal_engine::offset::Offset;
 use super::{PATIENCE, READING};
 use crate::ask::{Cluster, Topics, decoded, partitions_of};
 use crate::position::{Stored, partition_of};
+use crate::probe::Mark;
 use crate::{FlowConfig, OffsetSync};
 
 /// The offsets of records at the source, and those of their copies. Both ascend.
@@ -30,6 +31,8 @@ pub(super) struct Evidence {
     pub(super) syncs: Syncs,
     /// Where the mirror would continue after a restart.
     pub(super) position: Option<Offset>,
+    /// The last record before it.
+    pub(super) last: Option<Mark>,
     /// Whether that is a position in the present topic of the source, if it says.
     pub(super) is_same_source: Option<bool>,
     /// Whether the records before it were copied to the present remote topic, if it says.
@@ -66,6 +69,7 @@ pub(super) async fn gather<P: Platform>(
             is_read,
             syncs: syncs.remove(&partition).unwrap_or_default(),
             position: stored.as_ref().map(|stored| stored.position.offset),
+            last: stored.as_ref().and_then(|stored| stored.last),
             is_same_source: stored.as_ref().and_then(|stored| stored.is_of(source.1[&partition.topic].id)),
             is_same_remote: stored.and_then(|stored| stored.was_copied_to(copy?.id)),
         };

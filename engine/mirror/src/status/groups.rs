@@ -28,6 +28,8 @@ pub struct GroupStatus {
     pub synced: Option<Offset>,
     /// The records that it would process again from there, if that is known. Without an offset, it is taken to begin at the start.
     pub repeats: Option<u64>,
+    /// The records before its offset at the target that it has not committed at the source, as after a reset there.
+    pub skips: Option<u64>,
 }
 
 async fn stored<P: Platform>(
@@ -65,6 +67,7 @@ pub(super) async fn in_target<P: Platform>(
             checkpoint: Some(one.downstream),
             synced: synced.get(&one.partition).copied(),
             repeats: None,
+            skips: None,
             partition: one.partition,
         }));
     }
@@ -88,14 +91,15 @@ pub(super) async fn in_both<P: Platform>(
             };
             let remote = config.policy.remote_partition(&config.source, &partition);
             let synced = there.get(&remote).copied();
+            let distance =
+                partitions[index].mirrored.and_then(|_| distance(&evidence[&partition], offset, synced));
             groups.push(GroupStatus {
                 checkpoint: checkpoints
                     .get(&group)
                     .and_then(|own| own.get(&remote))
                     .map(|one| one.downstream),
-                repeats: partitions[index]
-                    .mirrored
-                    .and_then(|_| repeats(&evidence[&partition], offset, synced)),
+                repeats: distance.map(|distance| distance.max(0).unsigned_abs()),
+                skips: distance.map(|distance| distance.min(0).unsigned_abs()),
                 group: group.clone(),
                 partition: remote,
                 committed: Some(offset),
@@ -106,10 +110,12 @@ pub(super) async fn in_both<P: Platform>(
     Some(groups)
 }
 
-fn repeats(evidence: &Evidence, committed: Offset, synced: Option<Offset>) -> Option<u64> {
+/// How far a group's offset at the target is before the copy of its offset at the source.
+fn distance(evidence: &Evidence, committed: Offset, synced: Option<Offset>) -> Option<i64> {
     let log = evidence.remote.as_ref()?;
-    let done = if log.is_empty() { log.end } else { copy_of(&evidence.syncs, committed)?.min(log.end) };
-    Some(u64::try_from(done.0 - synced.unwrap_or(log.start).max(log.start).0).unwrap_or(0))
+    let done =
+        if log.is_empty() { log.end } else { copy_of(&evidence.syncs, committed)?.clamp(log.start, log.end) };
+    Some(done.0 - synced.unwrap_or(log.start).max(log.start).0)
 }
 
 /// The best estimate of where a source offset is in the target. Unlike a translation, it may be too high.

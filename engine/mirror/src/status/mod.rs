@@ -3,7 +3,6 @@
 mod evidence;
 mod groups;
 mod partitions;
-mod probe;
 
 use tribunal_engine::client::Kafka;
 use tribunal_engine::driver::{Clock as _, Platform};
@@ -13,10 +12,9 @@ pub use self::groups::GroupStatus;
 pub use self::partitions::{Doubt, PartitionStatus};
 use crate::FlowConfig;
 use crate::ask::Cluster;
+use crate::probe::PATIENCE;
 
-/// A cluster that does not respond for so long is taken to be down.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// The same for reading one of the mirror's own topics.
+/// The longest time for reading one of the mirror's own topics.
 const READING: Duration = Duration::from_secs(30);
 
 /// The state of a flow.

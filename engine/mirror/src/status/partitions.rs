@@ -10,9 +10,9 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Duration;
 
 use super::evidence::Evidence;
-use super::probe::{Next, Sample, next_records};
 use crate::FlowConfig;
 use crate::ask::Cluster;
+use crate::probe::{Next, Sample, next_records};
 
 /// How far a partition is mirrored.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -38,6 +38,7 @@ pub enum Doubt {
     Unreadable,
     SourceReplaced,
     SourceTruncated,
+    SourceRewritten,
     CopyReplaced,
     CopyTruncated,
     Untracked,
@@ -52,6 +53,7 @@ impl fmt::Display for Doubt {
             Doubt::Unreadable => "the partition, its copy or the mirror's offsets cannot be read",
             Doubt::SourceReplaced => "the topic was deleted and created again",
             Doubt::SourceTruncated => "the source ends before the offset up to which it was mirrored",
+            Doubt::SourceRewritten => "the source has other records than those that were mirrored",
             Doubt::CopyReplaced => "the remote topic was deleted and created again",
             Doubt::CopyTruncated => "the remote topic lacks records that it had acknowledged",
             Doubt::Untracked => "the mirror's offsets do not show where the records of the remote topic come from",
@@ -143,6 +145,14 @@ pub(super) async fn judge<P: Platform>(
     };
     let mut mirrored: BTreeMap<_, _> =
         evidence.iter().map(|(partition, own)| (partition.clone(), acknowledged(own))).collect();
+    let marks = evidence.iter().filter(|(partition, _)| mirrored[*partition].is_ok());
+    let marks = marks.filter_map(|(partition, own)| Some((partition.clone(), own.last?.0))).collect();
+    for (partition, next) in next_records(source, &config.consumer, marks).await {
+        if matches!((next, evidence[&partition].last), (Next::Record(record), Some(mark)) if record.replaces(mark))
+        {
+            mirrored.insert(partition, Err(Doubt::SourceRewritten));
+        }
+    }
     let lasts = evidence.iter().filter_map(|(partition, own)| {
         Some((
             partition,
@@ -225,6 +235,7 @@ mod tests {
             is_read: true,
             syncs: vec![(Offset(0), Offset(0)), (Offset(5), Offset(5))],
             position: Some(Offset(8)),
+            last: None,
             is_same_source: Some(true),
             is_same_remote: Some(true),
         }
@@ -253,7 +264,8 @@ mod tests {
         let at = |offset: i64, record: i64| Sample {
             offset: Offset(offset),
             timestamp: Timestamp(record),
-            digest: record as u64,
+            digest: record as u32,
+            leader_epoch: tribunal_engine::epoch::LeaderEpoch::NONE,
         };
         let with = |start: i64, syncs: &[(i64, i64)], first: Sample, copy: Sample| {
             let syncs = syncs.iter().map(|sync| (Offset(sync.0), Offset(sync.1))).collect();

@@ -106,7 +106,8 @@ fn list_shows_name_variants_seeds_and_tags() {
     let output = tribunal(&["list", "."]);
     assert_eq!(code(&output), 0);
     expect![[r#"
-        ./tiny.toml  2 × 2  A short pause  [tiny]
+        ./held-requests.toml  1 × 1  Several requests are held when a fault ends
+        ./tiny.toml           2 × 2  A short pause  [tiny]
     "#]]
     .assert_eq(&text(&output.stdout));
 }

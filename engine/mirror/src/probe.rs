@@ -1,34 +1,71 @@
 //! Reads one record of each of many partitions.
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use tribunal_engine::client::ConsumedRecord;
 use tribunal_engine::config::Properties;
 use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Timestamp;
+use tribunal_engine::time::{Duration, Timestamp};
 
-use super::PATIENCE;
 use crate::ask::{Cluster, PAUSE};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Sample {
-    pub(super) offset: Offset,
-    pub(super) timestamp: Timestamp,
-    /// A hash of the key, the value and the headers.
-    pub(super) digest: u64,
-}
+/// A cluster that does not respond for so long is taken to be down.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Next {
+pub(crate) struct Sample {
+    pub(crate) offset: Offset,
+    pub(crate) timestamp: Timestamp,
+    /// A checksum of the key, the value and the headers.
+    pub(crate) digest: u32,
+    pub(crate) leader_epoch: LeaderEpoch,
+}
+
+impl Sample {
+    pub(crate) fn of(record: &ConsumedRecord) -> Sample {
+        let headers = record.headers.iter().flat_map(|(name, value)| [Some(name), value.as_ref()]);
+        let digest =
+            [record.key.as_ref(), record.value.as_ref()].into_iter().chain(headers).fold(0, |sum, part| {
+                let length = part.map_or(u64::MAX, |part| part.len() as u64);
+                crc32c::crc32c_append(
+                    crc32c::crc32c_append(sum, &length.to_be_bytes()),
+                    part.map_or(&[], |part| part),
+                )
+            });
+        Sample {
+            offset: record.offset,
+            timestamp: record.timestamp,
+            digest,
+            leader_epoch: record.leader_epoch,
+        }
+    }
+
+    /// What a stored position keeps of its last record.
+    pub(crate) fn mark(self) -> Mark {
+        (self.offset, crc32c::crc32c_append(self.digest, &self.timestamp.0.to_be_bytes()))
+    }
+
+    /// Whether it is another record at the offset of a mark.
+    pub(crate) fn replaces(self, mark: Mark) -> bool {
+        self.offset == mark.0 && self.mark() != mark
+    }
+}
+
+/// The offset of a record, and a checksum of it.
+pub(crate) type Mark = (Offset, u32);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Next {
     Record(Sample),
     /// Up to this offset there are at most markers and aborted records, and no more can be read now.
     End(Offset),
 }
 
 /// The first record at or after each offset. A partition that cannot be read is left out.
-pub(super) async fn next_records<P: Platform>(
+pub(crate) async fn next_records<P: Platform>(
     cluster: &Cluster<P>,
     settings: &Properties,
     mut open: BTreeMap<TopicPartition, Offset>,
@@ -63,11 +100,7 @@ pub(super) async fn next_records<P: Platform>(
         }
         for record in consumer.poll(PAUSE).await {
             if open.remove(&record.partition).is_some() {
-                let mut hasher = DefaultHasher::new();
-                (&record.key, &record.value, &record.headers).hash(&mut hasher);
-                let sample =
-                    Sample { offset: record.offset, timestamp: record.timestamp, digest: hasher.finish() };
-                found.insert(record.partition.clone(), Next::Record(sample));
+                found.insert(record.partition.clone(), Next::Record(Sample::of(&record)));
                 deadline = clock.now().mono.after(PATIENCE);
             }
             // This drops what was fetched.
