@@ -31,6 +31,8 @@ export PGHOST=127.0.0.1 PGPORT PGUSER=postgres PGDATABASE=postgres
 servers+=($!)
 timeout 60 bash -c "until $bin/pg_isready -q; do sleep 0.1; done"
 "$bin/pgbench" --initialize --scale 4 --quiet 2>/dev/null
+# One table has no key, and only gets inserts.
+"$bin/psql" -qc 'CREATE PUBLICATION dbz_publication FOR ALL TABLES'
 
 # catch_up: waits until the slot has all that is committed, and prints how many seconds that took.
 catch_up() {
