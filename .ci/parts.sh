@@ -206,7 +206,7 @@ part_connect() {
 part_mirror() {
     build "$1"
     if [ "$1" = sample ]; then
-        quietly engine/mirror/tests/run.sh "$tribunal"
+        quietly engine/mirror/tests/run.sh "$tribunal" Mirror Positions
         return
     fi
     quietly "$tribunal" run sim/tests/mirror/disasters.toml --no-advice --out target/ci/mirror

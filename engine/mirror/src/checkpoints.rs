@@ -147,6 +147,11 @@ impl<P: Platform> Shared<P> {
         let committed = committed.inspect_err(|error| {
             tracing::warn!("{config}: cannot read the offsets of the group {group}: {error}");
         });
+        // A checkpoint that is still on its way must not outlive the reset for a new copy.
+        let _turn = match config.predicts_mirrormaker {
+            true => None,
+            false => Some(self.checkpoints_turn.acquire().await),
+        };
         let translated = committed.into_iter().flatten().filter_map(|committed| {
             self.replays
                 .borrow()
