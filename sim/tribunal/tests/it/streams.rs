@@ -13,7 +13,7 @@ use tribunal::streams::{Application, Builder, Error, Event, OnUnreadable, Proces
 use tribunal_engine::driver::real::RealPlatform;
 use tribunal_engine::driver::{Clock as _, Platform as _, watch};
 use tribunal_engine::error::ErrorCode;
-use tribunal_engine::id::NodeId;
+use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::message::ApiKey;
 use tribunal_engine::rng::Rng;
 use tribunal_serve::{ClusterPlan, ServerProperties};
@@ -190,7 +190,7 @@ fn a_source_that_may_not_be_read_stops_it_and_a_passing_error_is_reported() {
                 apis: vec![ApiKey::Fetch],
                 brokers: vec![NodeId(1)],
                 clients: vec![0],
-                topics: None,
+                topics: Some(vec![TopicName::new("lines")]),
                 share: 1.0,
                 most: None,
                 rng: RefCell::new(Rng::from_seed(1)),
