@@ -19,10 +19,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use criterion::{Bencher, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use tribunal_bench::{TURNS, batch};
+use tribunal_engine::config::LogConfig;
 use tribunal_engine::driver::real::FileDisk;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
-use tribunal_engine::log::{LogIo, LogSettings, PartitionLog};
+use tribunal_engine::log::{LogIo, PartitionLog};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{Compression, RecordBatch};
 use tribunal_engine::storage::{Disk as _, DiskDone, DiskOp};
@@ -55,7 +56,7 @@ fn records() -> Bytes {
 }
 
 fn empty() -> PartitionLog {
-    PartitionLog::new(TopicPartition::new("orders", 0), LogSettings::default())
+    PartitionLog::new(TopicPartition::new("orders", 0), LogConfig::default())
 }
 
 /// Does what a broker does with a batch that a producer sent.
@@ -174,7 +175,7 @@ fn group_commit(criterion: &mut Criterion) {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         let disk = FileDisk::new(&folder(), |trouble| panic!("{trouble}"));
         let (mut log, mut waiting) = (empty(), LogIo::default());
-        log.configure(LogSettings { flush_messages: 1, ..LogSettings::default() });
+        log.configure(LogConfig { flush_messages: 1, ..LogConfig::default() });
         log.share_flushes(Flushes::Shared);
         bencher.iter(|| {
             let before = log.end_offset();

@@ -7,9 +7,10 @@ use std::time::Instant;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use tribunal_bench::batch;
+use tribunal_engine::config::LogConfig;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
-use tribunal_engine::log::{EpochCache, LogIo, LogSettings, PartitionLog};
+use tribunal_engine::log::{EpochCache, LogIo, PartitionLog};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::storage::DiskDone;
 
@@ -21,7 +22,7 @@ const EPOCHS: i32 = 100;
 fn empty() -> PartitionLog {
     PartitionLog::new(
         TopicPartition::new("orders", 0),
-        LogSettings { segment_bytes: SEGMENT_BYTES, ..LogSettings::default() },
+        LogConfig { segment_bytes: SEGMENT_BYTES, ..LogConfig::default() },
     )
 }
 

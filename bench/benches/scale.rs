@@ -16,11 +16,13 @@ use plotters::prelude::*;
 use tribunal_bench::steady::{self, LOADS};
 use tribunal_bench::table;
 use tribunal_engine::id::TopicName;
-use tribunal_sim::judge::{self, promise::Verdict};
+use tribunal_sim::judge::promise::Verdict;
+use tribunal_sim::judge::{self};
 use tribunal_sim::run::{self, RunOptions};
 use tribunal_sim::scenario::Plan;
+use tribunal_sim::scenario::action::Action;
 use tribunal_sim::scenario::distribution::Distribution;
-use tribunal_sim::scenario::plan::{Action, Network, TopicPlan};
+use tribunal_sim::scenario::plan::{Network, TopicPlan};
 use tribunal_sim::scenario::units::{DurationRange, Rate};
 
 /// Of so many runs the median counts.

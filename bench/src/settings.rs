@@ -11,7 +11,7 @@ use std::sync::{Mutex, PoisonError};
 use tribunal_engine::time::Duration;
 use tribunal_reports::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest, format};
 use tribunal_sim::campaign::{self, CampaignOptions};
-use tribunal_sim::measure::Latencies;
+use tribunal_sim::judge::measure::Latencies;
 use tribunal_sim::run::{self, RunOptions, RunOutcome};
 use tribunal_sim::scenario::plan::ClusterPlan;
 use tribunal_sim::scenario::seeds::SeedSet;

@@ -31,7 +31,7 @@ mod variant;
 mod violations;
 
 pub use backlog::heaped_up;
-pub use comparison::{ELIGIBLE_REPLICAS, much_longer, price_line, price_of};
+pub use comparison::{ELIGIBLE_REPLICAS, much_longer, price_of};
 pub use embed::{REPORT_BYTES_MAX, extract};
 pub use fault_grid::{FaultCell, FaultGrid};
 pub use group_figures::{GROUP_FIGURES, GroupFigure};

@@ -21,11 +21,3 @@ pub mod runtime;
 mod sample;
 pub mod scenario;
 pub mod served;
-
-// Where these modules were in version 0.1.0.
-pub use campaign::verdict;
-pub use evidence::{history, view};
-pub use judge::{chain, measure, promise};
-pub use report as export;
-pub use run::{cluster, fault, workload};
-pub use tribunal_serve as serve;

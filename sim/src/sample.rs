@@ -14,9 +14,10 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Instant, Timestamp};
 
 use crate::checker::{Case, Finding, Recovery, Violation};
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
 use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, What};
-use crate::run::{FaultRecord, RunOutcome};
+use crate::run::RunOutcome;
 use crate::scenario::{self, Guarantee, Scenario};
 
 pub(crate) const FAULT: &str = "kill";

@@ -6,8 +6,9 @@ use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
 use libfuzzer_sys::fuzz_target;
+use tribunal_engine::config::LogConfig;
 use tribunal_engine::id::TopicPartition;
-use tribunal_engine::log::{LogSettings, PartitionLog, Shutdown};
+use tribunal_engine::log::{PartitionLog, Shutdown};
 use tribunal_engine::storage::mem::MemoryDisk;
 
 /// Runs a future that never waits.
@@ -21,7 +22,7 @@ fn block_on<F: Future>(future: F) -> F::Output {
 fuzz_target!(|bytes: &[u8]| {
     let disk = MemoryDisk::new();
     disk.write("orders-0", "00000000000000000000.log", bytes);
-    let settings = LogSettings::default();
+    let settings = LogConfig::default();
     let partition = TopicPartition::new("orders", 0);
     let recover = || block_on(PartitionLog::recover(&disk, partition.clone(), settings, Shutdown::Unclean));
     let (log, _) = recover().expect("readable");

@@ -63,22 +63,21 @@ use crate::config::{BrokerConfig, TopicConfig};
 use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::error::ErrorCode;
 use crate::event::Event;
-use crate::group;
 use crate::id::{Endpoint, IncarnationId, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
 use crate::log::{LogCompletion, LogIo, PartitionLog, RecoveryPoints, Turn, stray_directory};
 use crate::machine::{
     CallError, CallToken, Effect, Effects, Input, Lane, Machine, Preparation, RequestContext, Wakeup,
 };
-use crate::message::{Request, Response, TopicIds, first_by_id};
+use crate::message::{Listener, Request, Response, TopicIds, first_by_id};
 use crate::metadata::{MetadataImage, PartitionImage, TopicImage};
 use crate::offset::Offset;
 use crate::replica::{Replica, ReplicaSettings, Role};
 use crate::sorted::SortedMap;
 use crate::storage::{DiskOp, DiskOutcome, DiskToken, FileName};
 use crate::time::{Duration, Instant, Now, earliest};
-use crate::transaction;
 use crate::variant::{Flushes, LastResort, ProtocolVariant};
-use crate::wire::{Listener, Reached, api_versions};
+use crate::wire::{Reached, api_versions};
+use crate::{group, transaction};
 
 /// Why a broker closes a connection before it has the metadata and is unfenced.
 pub const STARTING: &str = "the broker is starting";

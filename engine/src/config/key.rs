@@ -4,10 +4,11 @@
 
 use std::fmt;
 
+use Scope::{Broker, ClientMetrics, Consumer, Group, Producer, Topic};
+
 use super::Value;
 use super::kafka::{KafkaSetting, setting};
 use crate::time::Duration;
-use Scope::{Broker, ClientMetrics, Consumer, Group, Producer, Topic};
 
 /// What a setting belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -79,12 +80,6 @@ pub struct Key {
 }
 
 impl Key {
-    /// Whether it can be changed while the cluster runs.
-    #[must_use]
-    pub fn is_dynamic(&self) -> bool {
-        self.dynamic || self.scope == Topic
-    }
-
     /// Whether its value is a list, with commas, that can be added to.
     #[must_use]
     pub fn is_list(&self) -> bool {

@@ -41,7 +41,7 @@ use crate::error::ErrorCode;
 use crate::event::{ElectionReason, Event};
 use crate::id::{DirectoryId, Endpoint, NodeId, TopicPartition};
 use crate::machine::{Effect, Effects, Input, Machine, RequestContext, Wakeup};
-use crate::message::{Request, Response, refusal};
+use crate::message::{Listener, Request, Response, refusal};
 use crate::metadata::described::Described;
 use crate::metadata::{MetadataImage, MetadataRecord, PartitionChange, PartitionImage, Unfit};
 use crate::offset::Offset;
@@ -49,7 +49,7 @@ use crate::quorum::{Committed, Quorum, QuorumError, QuorumSettings};
 use crate::rng::Rng;
 use crate::time::{Instant, Now};
 use crate::variant::ProtocolVariant;
-use crate::wire::{Listener, Reached, api_versions};
+use crate::wire::{Reached, api_versions};
 
 /// Why a part of a request is refused: the code and a sentence for a person.
 type Refusal = (ErrorCode, String);

@@ -24,13 +24,12 @@ use crate::id::{Endpoint, IncarnationId, TopicName, TopicPartition};
 use crate::log::{
     CleanShutdown, ClosedLog, Found, PartitionLog, RecoveryPoints, name_before_stray, stray_directory,
 };
-use crate::message::Reach;
+use crate::message::{Listener, Reach};
 use crate::offset::Offset;
 use crate::quorum::{Quorum, QuorumError};
 use crate::storage::{Disk, DiskError, DiskOp, FileName};
 use crate::time::Now;
 use crate::variant::LastResort;
-use crate::wire::Listener;
 
 /// Why a process could not start.
 #[derive(Debug, thiserror::Error)]
@@ -321,8 +320,9 @@ mod tests {
     use std::cell::RefCell;
 
     use super::*;
+    use crate::config::LogConfig;
     use crate::id::TopicId;
-    use crate::log::{LogIo, LogSettings};
+    use crate::log::LogIo;
     use crate::time::{Instant, Timestamp};
 
     #[derive(Default)]
@@ -339,7 +339,7 @@ mod tests {
     /// What is told of a log that ends at 1, does not say whose it is, and ended at `end` when it was closed.
     fn told_of(end: i64) -> Vec<String> {
         let partition = TopicPartition::new("orders", 0);
-        let mut log = PartitionLog::new(partition.clone(), LogSettings::default());
+        let mut log = PartitionLog::new(partition.clone(), LogConfig::default());
         log.restart_at(Offset(1), &mut LogIo::default());
         let topic = Some(TopicId(uuid::Uuid::from_u128(7)));
         let closed = ClosedLog { end: Offset(end), whole: None, topic, bytes: None };
@@ -353,7 +353,7 @@ mod tests {
     fn a_stop_is_not_clean_if_recovery_itself_has_cut_records() {
         let has_cut = |end: i64, cut: Option<u64>| {
             let partition = TopicPartition::new("orders", 0);
-            let log = PartitionLog::new(partition.clone(), LogSettings::default());
+            let log = PartitionLog::new(partition.clone(), LogConfig::default());
             let cut: BTreeMap<_, _> = cut.map(|bytes| (partition.clone(), bytes)).into_iter().collect();
             let closed = ClosedLog { end: Offset(end), whole: None, topic: None, bytes: Some(100) };
             let left = CleanShutdown { broker_epoch: BrokerEpoch(1), logs: [(partition, closed)].into() };

@@ -20,10 +20,9 @@ use super::shutdown::ShutdownSignal;
 use crate::event::Event;
 use crate::id::{ConnectionId, Endpoint, NodeId};
 use crate::machine::{Effect, Effects, Input, Lane, Machine};
-use crate::message::Request;
+use crate::message::{Listener, Request};
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Duration, Instant, Now};
-use crate::wire::Listener;
 
 /// Counts the ticks of one instant. A machine that keeps a time in the past would make a simulation hang, and nothing would say why.
 #[derive(Default)]

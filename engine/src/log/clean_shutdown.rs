@@ -118,23 +118,6 @@ fn log_of(line: &str) -> Option<(TopicPartition, ClosedLog)> {
     Some((TopicPartition::new(topic, partition), closed))
 }
 
-/// Takes the mark away. Returns how the last process ended, and the broker epoch it had, or [`BrokerEpoch::NONE`].
-///
-/// # Errors
-/// [`DiskError`] if the mark can neither be read nor deleted.
-#[deprecated = "`CleanShutdown::take` says where the logs ended, too"]
-pub async fn take_clean_shutdown<D: Disk>(disk: &D) -> Result<(Shutdown, BrokerEpoch), DiskError> {
-    let left = CleanShutdown::take(disk).await?;
-    Ok(left.map_or((Shutdown::Unclean, BrokerEpoch::NONE), |left| (Shutdown::Clean, left.broker_epoch)))
-}
-
-/// Leaves the mark: the last operation of a process whose logs are all closed.
-#[must_use]
-#[deprecated = "`CleanShutdown::leave` says where the logs ended, too"]
-pub fn leave_clean_shutdown(broker_epoch: BrokerEpoch) -> DiskOp {
-    CleanShutdown { broker_epoch, logs: BTreeMap::new() }.leave()
-}
-
 #[cfg(test)]
 mod tests {
     use uuid::Uuid;

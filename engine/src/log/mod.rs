@@ -49,11 +49,7 @@ mod truncation;
 #[cfg(test)]
 pub(crate) mod tests;
 
-/// What a topic's configuration says about its logs.
-pub use crate::config::LogConfig as LogSettings;
 pub use clean_shutdown::{CleanShutdown, ClosedLog};
-#[expect(deprecated, reason = "programs made for earlier releases use them")]
-pub use clean_shutdown::{leave_clean_shutdown, take_clean_shutdown};
 pub use compaction::{Compacted, CompactionBuffers};
 pub use epoch_cache::{EpochCache, EpochCheckpointError, EpochEnd, EpochEntry};
 pub use foreign::{name_before_stray, stray_directory};

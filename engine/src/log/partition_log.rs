@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use super::EPOCH_CHECKPOINT;
 use super::aborted::AbortedIndex;
 use super::compaction::CompactionState;
 use super::epoch_cache::{EpochCache, EpochEnd};
@@ -13,7 +14,7 @@ use super::read_back::ReadBack;
 use super::recovery_point::OwnPoint;
 use super::segment::Segment;
 use super::tail::{BatchPlace, Tail};
-use super::{EPOCH_CHECKPOINT, LogSettings};
+use crate::config::LogConfig;
 use crate::epoch::LeaderEpoch;
 use crate::event::BatchId;
 use crate::id::{TopicId, TopicPartition};
@@ -61,7 +62,7 @@ pub(super) enum EpochFile {
 #[derive(Clone, Debug)]
 pub struct PartitionLog {
     pub(super) partition: TopicPartition,
-    pub(super) settings: LogSettings,
+    pub(super) settings: LogConfig,
     pub(super) directory: Arc<str>,
     /// Oldest first, never empty, each beginning where the one before ends. Only the last may be empty.
     pub(super) segments: Vec<Segment>,
@@ -116,12 +117,12 @@ pub struct PartitionLog {
 impl PartitionLog {
     /// An empty log that begins at offset 0. No file is made before the first write.
     #[must_use]
-    pub fn new(partition: TopicPartition, settings: LogSettings) -> Self {
+    pub fn new(partition: TopicPartition, settings: LogConfig) -> Self {
         PartitionLog::starting_at(partition, settings, Offset::ZERO)
     }
 
     /// An empty log that begins at `start`.
-    pub(super) fn starting_at(partition: TopicPartition, settings: LogSettings, start: Offset) -> Self {
+    pub(super) fn starting_at(partition: TopicPartition, settings: LogConfig, start: Offset) -> Self {
         let directory = directory_of(&partition);
         let segments = vec![Segment::new(&directory, start)];
         let epochs = EpochCache::new();
@@ -162,7 +163,7 @@ impl PartitionLog {
     }
 
     /// Takes new settings; they count from the next batch on.
-    pub fn configure(&mut self, settings: LogSettings) {
+    pub fn configure(&mut self, settings: LogConfig) {
         self.settings = settings;
     }
 

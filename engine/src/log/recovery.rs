@@ -21,6 +21,7 @@
 
 use std::collections::BTreeSet;
 
+use super::EPOCH_CHECKPOINT;
 use super::checkpoint::Checkpoint;
 use super::epoch_cache::EpochCache;
 use super::epoch_check::disputed;
@@ -31,7 +32,7 @@ use super::recovery_point::{OwnPoint, RecoveryPoints};
 use super::scan::{OLD_EPOCH, OTHER_EPOCH, SegmentScan, load_segment, read_file};
 use super::segment::Segment;
 use super::tail::Tail;
-use super::{EPOCH_CHECKPOINT, LogSettings};
+use crate::config::LogConfig;
 use crate::id::{TopicId, TopicPartition};
 use crate::offset::Offset;
 use crate::record::OFFSET_MAX;
@@ -127,7 +128,7 @@ impl PartitionLog {
     pub async fn recover<D: Disk>(
         disk: &D,
         partition: TopicPartition,
-        settings: LogSettings,
+        settings: LogConfig,
         shutdown: Shutdown,
     ) -> Result<(PartitionLog, Option<RecoveryCut>), DiskError> {
         PartitionLog::recover_noted(disk, partition, settings, shutdown, &RecoveryPoints::default()).await
@@ -140,7 +141,7 @@ impl PartitionLog {
     pub async fn recover_noted<D: Disk>(
         disk: &D,
         partition: TopicPartition,
-        settings: LogSettings,
+        settings: LogConfig,
         shutdown: Shutdown,
         points: &RecoveryPoints,
     ) -> Result<(PartitionLog, Option<RecoveryCut>), DiskError> {
@@ -151,7 +152,7 @@ impl PartitionLog {
     pub(crate) async fn recover_found<D: Disk>(
         disk: &D,
         partition: TopicPartition,
-        settings: LogSettings,
+        settings: LogConfig,
         found: Found,
         points: &RecoveryPoints,
     ) -> Result<(PartitionLog, Option<RecoveryCut>), DiskError> {

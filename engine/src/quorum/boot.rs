@@ -15,11 +15,11 @@ use super::memory::{LAST_BATCHES, Memory};
 use super::snapshots::{Snapshots, StoredSnapshot};
 use super::voters::VoterSets;
 use super::{ElectionState, ElectionStateError, QUORUM_STATE, Quorum, QuorumSettings, Role, decode_batch};
-use crate::config::QuorumConfig;
+use crate::config::{LogConfig, QuorumConfig};
 use crate::epoch::LeaderEpoch;
 use crate::event::BatchId;
 use crate::id::{NodeId, TopicPartition};
-use crate::log::{LogIo, LogSettings, PartitionLog, Shutdown, read_file};
+use crate::log::{LogIo, PartitionLog, Shutdown, read_file};
 use crate::message::SnapshotId;
 use crate::metadata::{COMMITTED_METADATA, RecordError, Sought, Unfit, decode_committed};
 use crate::offset::Offset;
@@ -171,13 +171,13 @@ fn listed(nodes: &[NodeId]) -> String {
 }
 
 /// Nothing but a snapshot moves the start of the metadata log.
-fn log_settings(config: &QuorumConfig) -> LogSettings {
-    LogSettings {
+fn log_settings(config: &QuorumConfig) -> LogConfig {
+    LogConfig {
         segment_bytes: config.log.segment_bytes,
         segment_millis: config.log.segment_millis,
         retention_bytes: -1,
         retention_millis: -1,
-        ..LogSettings::default()
+        ..LogConfig::default()
     }
 }
 

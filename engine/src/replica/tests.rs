@@ -1,9 +1,8 @@
 //! Cuts that have to read the log first, and what happens to the replica meanwhile.
 
 use super::*;
-use crate::config::{BrokerConfig, CleanupPolicy, Properties};
+use crate::config::{BrokerConfig, CleanupPolicy, LogConfig, Properties};
 use crate::id::ProducerId;
-use crate::log::LogSettings;
 use crate::machine::Effect;
 use crate::message::{DivergingEpoch, FetchedPartition};
 use crate::record::{BatchBuilder, Compression, EndMarker, RecordBatch};
@@ -23,7 +22,7 @@ struct Bench {
 impl Bench {
     /// A follower that was told to cut its log at `end`. It has more batches, of two records each, than it knows exactly.
     fn cutting_at(end: i64) -> Bench {
-        let mut log = PartitionLog::new(TopicPartition::new("orders", 0), LogSettings::default());
+        let mut log = PartitionLog::new(TopicPartition::new("orders", 0), LogConfig::default());
         let mut io = LogIo::default();
         for _ in 0..600 {
             let mut batch = BatchBuilder::new(Compression::None);
@@ -244,7 +243,7 @@ fn records_may_be_deleted_unless_the_topic_is_only_compacted() {
 
 #[test]
 fn a_producer_expires_after_a_boot_though_all_records_were_deleted() {
-    let mut log = PartitionLog::new(TopicPartition::new("orders", 0), LogSettings::default());
+    let mut log = PartitionLog::new(TopicPartition::new("orders", 0), LogConfig::default());
     let mut io = LogIo::default();
     let end = EndMarker { commit: true, coordinator_epoch: 0 }.batch(ProducerId(1), 1, Timestamp(7));
     log.append_as_leader(end, LeaderEpoch(0), &mut io);

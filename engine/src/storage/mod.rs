@@ -20,15 +20,14 @@ use std::future::Future;
 use std::sync::Arc;
 
 use bytes::Bytes;
+pub use file::DiskFile;
+pub use progress::Progress;
 
 use crate::file_range::FileRange;
 use crate::id::compare_names;
-
 #[cfg(test)]
 pub(crate) use crate::record::{BatchBuilder, Compression};
-pub use crate::record::{BatchSearch, batches};
-pub use file::DiskFile;
-pub use progress::Progress;
+use crate::record::{BatchSearch, batches};
 
 /// A file: a directory and a name within it. Directories are flat; `orders-0/00000000000000000000.log`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

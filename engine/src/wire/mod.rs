@@ -18,6 +18,9 @@ mod version;
 #[cfg(test)]
 mod tests;
 
+use std::sync::Arc;
+
+use bytes::{Bytes, BytesMut};
 pub use error::DecodeError;
 pub use frame::{FRAME_BYTES_MAX, FrameError, make_room, split_frame};
 pub(crate) use header::Heading;
@@ -26,18 +29,13 @@ pub use parts::{Part, Parts, Slices};
 pub(crate) use version::{Reached, api_versions};
 pub use version::{advertised, client_version, supported_versions, transaction_version};
 
-use std::sync::Arc;
-
-use bytes::{Bytes, BytesMut};
-
 use self::frame::{put_frame, put_open_frame};
 use self::version::is_flexible;
 pub(crate) use crate::codec::Entries;
 use crate::codec::{Input, Io, Splice, Wire};
 use crate::error::ErrorCode;
 use crate::id::CorrelationId;
-pub use crate::message::Listener;
-use crate::message::{ApiKey, ApiRange, ApiVersionsResponse, Request, Response};
+use crate::message::{ApiKey, ApiRange, ApiVersionsResponse, Listener, Request, Response};
 use crate::time::Duration;
 
 /// Requests that name a topic twice and get two entries for it, as from Kafka. In other answers a topic has one.

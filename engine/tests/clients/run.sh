@@ -27,7 +27,7 @@ work=$(mktemp -d)
 server=
 trap '[ -z "$server" ] || { kill -TERM "$server" 2>/dev/null && wait "$server"; } || true; rm -rf "$work"' EXIT
 
-[ -x "$tribunal" ] || { [ "$tribunal" = target/release/tribunal ] && cargo build --release --locked -p tribunal-sim; }
+[ -x "$tribunal" ] || { [ "$tribunal" = target/release/tribunal ] && cargo build --release --locked -p tribunal; }
 
 # The versions the scripts were written for.
 kcat_version=1.7.1

@@ -6,8 +6,9 @@ mod telling;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use telling::describe_answer;
 use tribunal_engine::broker::{Broker, BrokerSettings, HighWatermarks, LostLogs, read_committed_metadata};
-use tribunal_engine::config::{BrokerConfig, Properties};
+use tribunal_engine::config::{BrokerConfig, LogConfig, Properties};
 use tribunal_engine::controller::{Controller, ControllerSettings};
 use tribunal_engine::epoch::{BrokerEpoch, LeaderEpoch};
 use tribunal_engine::event::Event;
@@ -15,7 +16,7 @@ use tribunal_engine::id::{
     ConnectionId, CorrelationId, DirectoryId, Endpoint, IncarnationId, NodeId, ProducerId, TopicId,
     TopicName, TopicPartition,
 };
-use tribunal_engine::log::{CleanShutdown, LogSettings, PartitionLog, Shutdown};
+use tribunal_engine::log::{CleanShutdown, PartitionLog, Shutdown};
 use tribunal_engine::machine::{CallError, CallToken, Effect, Effects, Input, Machine, RequestContext};
 use tribunal_engine::message::{Acks, ApiKey, ProducePartition, ProduceRequest, Reach, Request, Response};
 use tribunal_engine::offset::Offset;
@@ -29,7 +30,6 @@ use tribunal_engine::time::{Duration, Instant, Now, Timestamp};
 use tribunal_engine::variant::{LastResort, ProtocolVariant};
 
 use crate::museum::held;
-use telling::describe_answer;
 
 /// The first controller's node id; others follow.
 pub(crate) const CONTROLLER: i32 = 100;
@@ -177,7 +177,7 @@ impl MiniCluster {
                 config,
                 variant: self.variant,
             };
-            let log_settings = LogSettings::default();
+            let log_settings = LogConfig::default();
             let partition = TopicPartition::new("orders", 0);
             let left = block_on(CleanShutdown::take(&host.disk)).expect("a readable disk");
             let last_shutdown = if left.is_some() { Shutdown::Clean } else { Shutdown::Unclean };

@@ -9,11 +9,11 @@ mod ranking;
 mod table;
 
 pub(crate) use answer::Answer;
-pub use price::{ELIGIBLE_REPLICAS, much_longer, price_line, price_of};
-
-use crate::artifact::{Outcome, RunArtifact};
+pub use price::{ELIGIBLE_REPLICAS, much_longer, price_of};
 use ranking::{Column, Ranking, rank};
 use table::{LATENCY_RUNS_MIN, Table};
+
+use crate::artifact::{Outcome, RunArtifact};
 
 /// What a comparison says.
 pub(crate) enum Comparison<'a> {

@@ -77,26 +77,3 @@ pub fn price_of(latency: Option<[(u64, u64); 2]>, (outage, other): (u64, u64)) -
     let parts: Vec<String> = [latency, outage].into_iter().flatten().collect();
     (!parts.is_empty()).then(|| parts.join("; "))
 }
-
-/// What safety costs here: the safest variant against the fastest one that lost records. `None` if no variant
-/// lost a record, or all did, or one of them measured nothing.
-#[must_use]
-pub fn price_line(artifact: &RunArtifact) -> Option<String> {
-    let measured = || artifact.variants.iter().filter(|variant| variant.figures.latency.all.samples > 0);
-    let safe = measured().filter(|variant| variant.lost() == Some(0)).min_by_key(|variant| p50(variant))?;
-    // The dearest of the unsafe ones is the neighbour: the step a reader thinks about taking.
-    let unsafe_one =
-        measured().filter(|variant| variant.figures.lost > 0).max_by_key(|variant| p50(variant))?;
-    let price = price(safe, (&unsafe_one.label, unsafe_one), (outage(safe), outage(unsafe_one)))?;
-    let lost = |variant| Criterion::Violations(FIRST_QUESTION).says(artifact, variant);
-    let failed = failures(safe).unwrap_or_default();
-    Some(format!("{} {}{failed}; {} {}. {price}", safe.label, lost(safe), unsafe_one.label, lost(unsafe_one)))
-}
-
-fn failures(variant: &Variant) -> Option<String> {
-    let (failed, all) = failed_of(&variant.figures);
-    let why = main_refusal(&variant.figures).map_or_else(String::new, because);
-    (failed_share(&variant.figures) >= FAILED_MIN).then(|| {
-        format!(", but {} of sends failed or had an unknown outcome{why}", format::share(failed, all))
-    })
-}

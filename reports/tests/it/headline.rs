@@ -1,11 +1,12 @@
 //! The first sentences answer the question that was asked.
 
-use crate::sample;
 use tribunal_reports::artifact::{
     Affected, AxisValue, Costs, ExpectationStatus, GroupFigures, LongestOutage, Outcome, Percentiles,
     Refusal, RunArtifact, Slowed, Spread, TransactionFigures, Variant,
 };
 use tribunal_reports::{format, headline};
+
+use crate::sample;
 
 /// The sample with every expectation met, and no verdict but those on lost records.
 fn calm() -> RunArtifact {
@@ -552,8 +553,8 @@ fn the_variant_that_broke_most_leads_whatever_a_setting_allowed_in_other_seeds()
 fn a_loss_says_how_many_records_could_not_be_looked_for() {
     let mut artifact = calm();
     artifact.variants.iter_mut().for_each(|variant| variant.verdicts[0].checked = variant.figures.acked - 7);
-    let line = tribunal_reports::price_line(&artifact).expect("some variants lose records");
-    assert_eq!(line.matches("(7 records could not be read at the end)").count(), 2, "{line}");
+    let said = format!("{:?}", headline(&artifact));
+    assert!(said.contains("(7 records could not be read at the end)"), "{said}");
     artifact.variants[0].verdicts[0].checked = 0;
     assert_eq!(artifact.variants[0].lost(), None);
 }

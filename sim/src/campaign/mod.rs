@@ -23,9 +23,6 @@ pub mod verdict;
 
 use std::sync::atomic::AtomicBool;
 
-use tribunal_reports::artifact::{Advice, Exhibit};
-
-pub use crate::judge::summary::{ClaimAnswer, FaultFired, Judged, Rank, RunSummary, Seen};
 pub use advice::advise;
 pub(crate) use alerts::{ALERT_RUNS_MAX, try_alerts};
 pub use ended::{End, Ended, Gathered};
@@ -34,7 +31,9 @@ pub(crate) use shard::Pending;
 pub use shard::Shard;
 pub(crate) use totals::RunFigures;
 pub use totals::{OutageFound, SeedCosts, Totals};
+use tribunal_reports::artifact::{Advice, Exhibit};
 
+use crate::judge::summary::{ClaimAnswer, FaultFired, Judged, Rank, RunSummary, Seen};
 use crate::run::RunOutcome;
 use crate::scenario::seeds::SeedSet;
 use crate::scenario::{Plan, Scenario};
@@ -159,20 +158,6 @@ pub fn run(
     let all = Pending::of(Shard::WHOLE, options, &[]);
     run_pending(scenario, options, all, runner, progress, stop, &mut |ended| gathered.add(ended));
     gathered.campaign()
-}
-
-/// Does some runs of a campaign, by their numbers ([`Ended::run`]), and gives each to `take` when it ends.
-pub fn run_some(
-    scenario: &Scenario,
-    options: &CampaignOptions,
-    runs: &[usize],
-    runner: &Runner<'_>,
-    progress: &(dyn Fn(Progress) + Sync),
-    stop: &AtomicBool,
-    take: &mut (dyn FnMut(Ended) + Send),
-) {
-    let runs = Pending { count: runs.len(), numbers: Box::new(runs.iter().copied()) };
-    run_pending(scenario, options, runs, runner, progress, stop, take);
 }
 
 #[cfg(test)]

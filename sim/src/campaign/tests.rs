@@ -106,7 +106,7 @@ fn totals_add_every_seed_and_the_first_of_equal_outages_wins() {
 /// What the shards of a campaign keep, each run read back from its file.
 fn shares(scenario: &Scenario, options: &CampaignOptions, runner: &Runner<'_>, of: usize) -> Vec<Vec<Ended>> {
     let share = |number| {
-        let runs: Vec<usize> = Shard::new(number, of).expect("a shard").runs(options).collect();
+        let runs = Pending::of(Shard::new(number, of).expect("a shard"), options, &[]);
         let mut kept = Vec::new();
         let mut take = |ended: Ended| {
             let line = serde_json::to_string(&ended).expect("JSON");
@@ -114,7 +114,7 @@ fn shares(scenario: &Scenario, options: &CampaignOptions, runner: &Runner<'_>, o
             assert_eq!(read, ended);
             kept.push(read);
         };
-        run_some(scenario, options, &runs, runner, &|_| {}, &AtomicBool::new(false), &mut take);
+        run_pending(scenario, options, runs, runner, &|_| {}, &AtomicBool::new(false), &mut take);
         kept
     };
     (1..=of).map(share).collect()

@@ -10,7 +10,7 @@ use tribunal_reports::artifact::{ConnectorFigures, SiteFigures};
 use tribunal_reports::heaped_up;
 
 use super::RunSummary;
-use crate::judge::measure::RackTraffic;
+use crate::evidence::traffic::RackTraffic;
 use crate::judge::measure::{
     Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, StreamFigures, Throughput,
     TransactionCounts,

@@ -12,7 +12,7 @@ use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::view::{PartitionView, Phase, holds};
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 /// How it stood with writes that still got through when the time to settle was over.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

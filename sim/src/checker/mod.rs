@@ -189,11 +189,6 @@ pub trait Checker {
         run.follows(&Subject::cluster(violation.at.unwrap_or(run.end)))
     }
 
-    /// The setting that allows a violation of this run.
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        self.allowance(run, violation).map(|allowance| allowance.excuse)
-    }
-
     /// The setting because of which nothing is promised at all: a run in which it held had luck. By default there is none.
     fn unpromised(&self, plan: &Plan) -> Option<String> {
         let _ = plan;

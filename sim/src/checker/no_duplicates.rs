@@ -16,7 +16,8 @@ use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::RecordId;
-use crate::scenario::plan::{Action, Alteration, Altered};
+use crate::scenario::action::Action;
+use crate::scenario::plan::{Alteration, Altered};
 use crate::scenario::{Guarantee, Plan};
 
 /// A further copy of a record.

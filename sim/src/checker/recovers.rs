@@ -29,7 +29,8 @@ use crate::checker::rule::{Reach, Subject};
 use crate::evidence::view::{Phase, What};
 use crate::ledger::{Harm, Scope};
 use crate::scenario::Guarantee;
-use crate::scenario::plan::{Action, ConsumerPlan, RECORD_BYTES};
+use crate::scenario::action::Action;
+use crate::scenario::plan::{ConsumerPlan, RECORD_BYTES};
 
 /// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
 const SYNCS_TO_ROLL: i64 = 4;

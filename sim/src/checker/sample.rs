@@ -16,13 +16,14 @@ use tribunal_engine::time::{Instant, Timestamp};
 
 use super::{Checker, Excuse, Finding, FinishedRun, Known, Recovery, Violation};
 use crate::evidence::damage::{Damage, DamageKind};
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
 use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, Rot, What};
 use crate::judge::promise::{Verdict, judge};
 use crate::ledger::{Evidence, Ledger, Listener};
-use crate::run::{FaultRecord, RunOutcome};
+use crate::run::RunOutcome;
+use crate::scenario::action::Action;
 use crate::scenario::disk_fault::DiskFaultKind;
-use crate::scenario::plan::Action;
 use crate::scenario::{self, Guarantee, Plan};
 
 /// A scenario with one producer table; `changes` replaces parts of the text.
@@ -141,7 +142,7 @@ impl Sample {
 
     /// What allows a violation.
     pub(crate) fn allows(&self, checker: &impl Checker, violation: &Violation) -> Option<Excuse> {
-        checker.allowed_by(&self.finished(), violation)
+        checker.allowance(&self.finished(), violation).map(|allowance| allowance.excuse)
     }
 
     /// The ledger of all that has happened, under the plan as it is now.

@@ -12,6 +12,7 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use tribunal_reports::artifact::{Expectation, ExpectationStatus, GuaranteeVerdict, Outcome, RunArtifact};
 
 use super::words;
+use crate::judge::exhibit;
 use crate::campaign::verdict::Exit;
 use crate::report;
 
@@ -94,7 +95,7 @@ fn of_expectation(artifact: &RunArtifact, expectation: &Expectation, replayed: O
         let own = expectation.case.as_ref().map(|case| (case.variant.clone(), case.seed));
         // What is undecided has no run of its own.
         if let Some((file, (label, seed))) = replayed.zip(own.or_else(|| report::leading_case(artifact))) {
-            lines.push(format!("replay: {}", report::replay_command(file, &label, seed)));
+            lines.push(format!("replay: {}", exhibit::replay_command(file, &label, seed)));
         }
         status.set_description(lines.join("\n"));
         status

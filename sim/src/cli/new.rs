@@ -61,7 +61,7 @@ pub(super) fn new(arguments: &NewArguments, streams: &mut Streams<'_>) -> io::Re
         Err(problem) => return super::refuse(streams, &problem),
     };
     files::put_new(&path, &text)?;
-    let file = crate::report::quoted(&path.to_string_lossy());
+    let file = crate::judge::exhibit::quoted(&path.to_string_lossy());
     writeln!(
         streams.out,
         "Created {file}.\n\nNext:\n  tribunal check {file}   validate it and show its plan\n  tribunal run {file}     run it"

@@ -14,6 +14,7 @@ use tribunal_reports::format;
 use super::progress::Trying;
 use super::style::Style;
 use super::{Loaded, Streams, alerts, files, junit, new, swarm, text};
+use crate::judge::exhibit;
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, Campaign};
 use crate::report;
@@ -241,7 +242,7 @@ fn report_failures(
             writeln!(
                 streams.err,
                 "          to reproduce it: {}",
-                report::replay_command(file, label, *seed)
+                exhibit::replay_command(file, label, *seed)
             )?;
             let shrink = report::command("shrink", file, label, *seed);
             writeln!(streams.err, "          to shrink it:    {shrink}")?;

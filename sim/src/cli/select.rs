@@ -116,7 +116,7 @@ fn labels(scenario: &Scenario) -> String {
     let labels: Vec<String> = scenario
         .variants
         .iter()
-        .map(|plan| format!("--variant {}", crate::report::quoted(&plan.label)))
+        .map(|plan| format!("--variant {}", crate::judge::exhibit::quoted(&plan.label)))
         .collect();
     labels.join(", ")
 }

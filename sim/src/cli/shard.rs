@@ -2,10 +2,9 @@
 //!
 //! A shard gives no verdict, and its exit code says only whether its runs ended: schedulers start again what fails.
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fs, io};
 
 use tribunal_reports::format;
 
@@ -15,7 +14,7 @@ use super::shard_file::{Head, Header, Writer};
 use super::{Loaded, Streams, files};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{self, CampaignOptions, End, Ended, Pending, Shard};
-use crate::report::quoted;
+use crate::judge::exhibit::quoted;
 use crate::scenario;
 use crate::scenario::seeds::SeedSet;
 

@@ -13,7 +13,8 @@ use super::progress::Trying;
 use super::{Streams, files, outcome};
 use crate::campaign::shrink::{Found, PANIC, SEEDS_AT_THE_END, Shrinker, Shrunk, Symptom};
 use crate::campaign::verdict::{self, Exit};
-use crate::report::{self, quoted};
+use crate::judge::exhibit::quoted;
+use crate::report;
 use crate::scenario::expect::Claim;
 use crate::scenario::{Guarantee, Scenario};
 

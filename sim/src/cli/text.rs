@@ -12,6 +12,7 @@ use tribunal_reports::{GROUP_FIGURES, UNLIMITED_LATENCY, first_unmet, format, he
 use super::alerts;
 use super::style::{Style, hanging, pad};
 use super::table::{self, Row};
+use crate::judge::exhibit;
 use crate::campaign::verdict::Exit;
 use crate::report;
 
@@ -217,7 +218,7 @@ impl Page<'_> {
 
     /// The command that runs a variant with a seed again.
     fn replay(&self, (label, seed): &(String, u64)) -> Option<String> {
-        self.replayed.map(|file| report::replay_command(file, label, *seed))
+        self.replayed.map(|file| exhibit::replay_command(file, label, *seed))
     }
 
     /// What to do next; with the verdict in short if its first lines have scrolled away.
@@ -227,10 +228,10 @@ impl Page<'_> {
             drawn.push_str(&format!("report   {}\n", report.display()));
         }
         if let Some((file, (label, seed))) = self.replayed.zip(report::first_failure(self.artifact)) {
-            drawn.push_str(&format!("replay   {}\n", report::replay_command(file, &label, seed)));
+            drawn.push_str(&format!("replay   {}\n", exhibit::replay_command(file, &label, seed)));
             if let Some(what) = report::to_shrink(self.artifact) {
                 let command = report::command("shrink", file, &label, seed);
-                drawn.push_str(&format!("shrink   {command} --of {}\n", report::quoted(what)));
+                drawn.push_str(&format!("shrink   {command} --of {}\n", exhibit::quoted(what)));
             }
         }
         if again {

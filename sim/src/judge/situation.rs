@@ -10,7 +10,7 @@ use super::state::State;
 use crate::evidence::view::PartitionView;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 /// A state of the cluster. Several can hold at once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::{Evidence, Ledger};
 use crate::evidence::fault::Sides;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 /// How long a record may be on its way to a broker.
 pub(crate) const IN_TRANSIT: Duration = Duration::from_secs(1);

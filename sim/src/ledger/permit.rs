@@ -33,8 +33,9 @@ use super::settings::{LogSettings, is_reassigned};
 use super::{Evidence, Ledger};
 use crate::evidence::damage::DamageKind;
 use crate::scenario::Plan;
+use crate::scenario::action::Action;
 use crate::scenario::file_loss::FileLossKind;
-use crate::scenario::plan::{Action, Reached, Stops};
+use crate::scenario::plan::{Reached, Stops};
 
 /// The settings that permit some harm.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@ use tribunal_engine::config::TopicConfig;
 use tribunal_engine::id::{TopicName, TopicPartition};
 
 use crate::scenario::Plan;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 /// The settings of one log, from the scenario and never from a broker.
 #[derive(Clone, Copy, Debug)]

@@ -10,20 +10,18 @@ mod identity;
 pub(crate) mod swarm;
 mod variant;
 
+pub use guarantee::how_checked;
+pub use identity::{ENGINE_VERSION, leading_case, run_id};
+pub(crate) use identity::{first_failure, to_shrink};
 use tribunal_reports::artifact::{
     Campaign as Seeds, CampaignRow, Coverage, FORMAT, LossSignature, Outcome, RunArtifact, RunIdentity,
     Scenario as Source, SourceMark,
 };
 
-pub use guarantee::how_checked;
-pub use identity::{ENGINE_VERSION, leading_case, run_id};
-pub(crate) use identity::{first_failure, to_shrink};
-
-pub(crate) use crate::judge::exhibit::command;
-pub use crate::judge::exhibit::{exhibit, hash_text, quoted, replay_command};
-
-use crate::campaign::verdict;
-use crate::campaign::{Campaign, Seen};
+use crate::campaign::{Campaign, verdict};
+pub use crate::judge::exhibit::command;
+use crate::judge::exhibit::{exhibit, hash_text, quoted, replay_command};
+use crate::judge::summary::Seen;
 use crate::scenario::expect::Claim;
 use crate::scenario::{Diagnostic, Scenario};
 

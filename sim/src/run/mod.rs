@@ -15,13 +15,12 @@ mod sites;
 mod streams;
 pub mod workload;
 
-pub use crate::evidence::fault::FaultRecord;
-pub use outcome::RunOutcome;
-
 use std::sync::atomic::{AtomicBool, Ordering};
 
+pub use outcome::RunOutcome;
 use tribunal_alerts::Scrapes;
 
+use crate::evidence::fault::FaultRecord;
 use crate::runtime::LineSink;
 use crate::scenario::Plan;
 

@@ -515,12 +515,6 @@ impl SimHandle {
         self.runtime.trace.borrow_mut().fact(self.runtime.now_nanos(), host, fact);
     }
 
-    /// Adds a note that is a number. Cheaper than a text.
-    pub fn note_number(&self, host: HostId, number: u64) {
-        let now = self.runtime.now_nanos();
-        self.runtime.trace.borrow_mut().event(now, host, TraceKind::Note, number, number);
-    }
-
     /// Makes [`Simulation::run_until`] come back after the current poll, so that the driver can look.
     pub fn request_attention(&self) {
         self.runtime.attention.set(true);

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tribunal_sim::promise::{Verdict, judge};
+use tribunal_sim::judge::promise::{Verdict, judge};
 use tribunal_sim::run::{RunOptions, run};
 use tribunal_sim::scenario::{Guarantee, load};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tribunal_sim::measure::{Measured, measure};
+use tribunal_sim::judge::measure::{Measured, measure};
 use tribunal_sim::run::{RunOptions, run};
 use tribunal_sim::scenario::parse;
 

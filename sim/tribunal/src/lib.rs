@@ -44,16 +44,15 @@ pub use program::{ProgramError, ProgramTrial, trial_of_function, trial_of_topolo
 pub use tribunal_connect as connect;
 pub use tribunal_engine::client;
 pub use tribunal_reports::artifact::{ExpectationStatus, Figures, Outcome, RunArtifact};
-pub use tribunal_sim::scenario::{Diagnostics, Guarantee};
-pub use tribunal_streams as streams;
-
 use tribunal_reports::{artifact, headline, render};
+use tribunal_sim::campaign::verdict::{self, Exit};
 use tribunal_sim::campaign::{self, CampaignOptions};
 use tribunal_sim::report;
 use tribunal_sim::run::{self, RunOptions, RunOutcome};
 use tribunal_sim::scenario::seeds::SeedSet;
 use tribunal_sim::scenario::{self, Diagnostic, Plan, Scenario};
-use tribunal_sim::verdict::{self, Exit};
+pub use tribunal_sim::scenario::{Diagnostics, Guarantee};
+pub use tribunal_streams as streams;
 
 /// The deterministic runtime: hosts with simulated disks, clocks and a network between them, and what can break about
 /// them. The example `protocol` puts a small replicated log on it.

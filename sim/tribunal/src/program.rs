@@ -9,13 +9,13 @@ use std::sync::Arc;
 use tribunal_engine::client::Kafka;
 use tribunal_engine::id::TopicName;
 use tribunal_reports::artifact::{GuaranteeVerdict, RunArtifact, Variant};
+use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::run::workload::Function;
 use tribunal_sim::run::{self, RunOptions};
 use tribunal_sim::runtime::SimPlatform;
 use tribunal_sim::scenario::plan::OwnProgram;
 use tribunal_sim::scenario::seeds::SeedSet;
 use tribunal_sim::scenario::{self, Plan};
-use tribunal_sim::verdict::Exit;
 use tribunal_stream_model::{Program, Results, Topology};
 use tribunal_streams::{Builder, ProcessingGuarantee, RawRecord, ToField};
 

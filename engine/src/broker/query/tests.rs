@@ -20,14 +20,14 @@ use crate::message::{
     ConfigSource, ConfigType, DescribeClusterRequest, DescribeConfigsRequest, DescribeConfigsResponse,
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, GetTelemetrySubscriptionsRequest,
     GetTelemetrySubscriptionsResponse, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
-    ListConfigResourcesRequest, ListConfigResourcesResponse, LogsToMove, MetadataRequest,
+    ListConfigResourcesRequest, ListConfigResourcesResponse, Listener, LogsToMove, MetadataRequest,
     PushTelemetryRequest, PushTelemetryResponse, Request, Response, TopicRef,
 };
 use crate::metadata::{self, MetadataRecord, PartitionImage};
 use crate::offset::Offset;
 use crate::time::{Instant, Now, Timestamp};
 use crate::variant::ProtocolVariant;
-use crate::wire::{Listener, advertised, decode_request};
+use crate::wire::{advertised, decode_request};
 
 fn properties(given: &[(&str, &str)]) -> Properties {
     given.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()

@@ -12,11 +12,12 @@ use crate::driver::{Clock as _, Network as _, Spawner as _};
 use crate::error::ErrorCode;
 use crate::id::{CorrelationId, Endpoint, NodeId};
 use crate::message::{
-    Acks, ApiKey, ApiVersionsResponse, MetadataRequest, MetadataResponse, ProduceRequest, Request, Response,
+    Acks, ApiKey, ApiVersionsResponse, Listener, MetadataRequest, MetadataResponse, ProduceRequest, Request,
+    Response,
 };
 use crate::time::Duration;
 use crate::wire::{
-    FRAME_BYTES_MAX, Listener, RequestHeader, advertised, decode_request, encode_response, split_frame,
+    FRAME_BYTES_MAX, RequestHeader, advertised, decode_request, encode_response, split_frame,
     unsupported_api_versions_reply,
 };
 

@@ -28,9 +28,10 @@ use super::node::Mail;
 use super::platform::{Clock, Network, receive, send_all};
 use crate::id::{ConnectionId, CorrelationId};
 use crate::machine::{Input, RequestContext};
-use crate::message::{ApiKey, Response};
+use crate::message::{ApiKey, Listener, Response};
 use crate::time::{Duration, Instant};
-use crate::wire::{self, DecodeError, Heading, Listener, Parts};
+use crate::wire;
+use crate::wire::{DecodeError, Heading, Parts};
 
 /// A connection gives its buffer back [`LARGE_KEPT`] after its last request of this size or more. Until then the buffer need not grow
 /// again. If it stayed, a thousand producers that each sent a megabyte once would hold a gigabyte.

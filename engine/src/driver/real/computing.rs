@@ -44,9 +44,9 @@ mod tests {
     use crate::event::Event;
     use crate::id::{CorrelationId, Endpoint, NodeId};
     use crate::machine::{Effects, Input, Machine, Preparation, Prepared, RequestContext, Wakeup};
-    use crate::message::{ApiKey, FetchRequest, Request};
+    use crate::message::{ApiKey, FetchRequest, Listener, Request};
     use crate::time::{Duration, Instant, Now};
-    use crate::wire::{Listener, RequestHeader, encode_request};
+    use crate::wire::{RequestHeader, encode_request};
 
     /// The request of another connection.
     const OTHER: i32 = 9;

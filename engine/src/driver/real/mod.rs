@@ -26,22 +26,21 @@ mod network;
 mod process;
 mod sending;
 
-pub use clock::RealClock;
-pub use directory::{CLEAN_SHUTDOWN, DataDirectory, Identity, META, OpenError};
-pub use disk::FileDisk;
-pub use entropy::{incarnation, seed};
-pub use input::FileLimit;
-pub use limits::raise_file_limit;
-pub use links::BrokenLink;
-pub use network::{Routes, TcpNetwork, listen};
-pub use process::{Hear, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, Role, Tell};
-
 use std::cell::Cell;
 use std::future::{Future, poll_fn};
 use std::panic::AssertUnwindSafe;
 use std::rc::Rc;
 
+pub use clock::RealClock;
+pub use directory::{CLEAN_SHUTDOWN, DataDirectory, Identity, META, OpenError};
+pub use disk::FileDisk;
+pub use entropy::{incarnation, seed};
 use futures_util::FutureExt;
+pub use input::FileLimit;
+pub use limits::raise_file_limit;
+pub use links::BrokenLink;
+pub use network::{Routes, TcpNetwork, listen};
+pub use process::{Hear, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, Role, Tell};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 
@@ -170,11 +169,10 @@ mod tests {
     use crate::id::{Endpoint, NodeId};
     use crate::machine::{CallToken, Effect, Effects, Input, Lane, Machine, Wakeup};
     use crate::message::{
-        AddPartitionsToTxnRequest, BrokerHeartbeatRequest, Request, WriteTxnMarkersRequest,
+        AddPartitionsToTxnRequest, BrokerHeartbeatRequest, Listener, Request, WriteTxnMarkersRequest,
     };
     use crate::storage::{DiskOp, DiskToken, FileName};
     use crate::time::{Duration, Instant, Now};
-    use crate::wire::Listener;
 
     const FILES: usize = 2000;
 

@@ -45,7 +45,6 @@ mod files {
     use rustix::net::{SendFlags, send};
     use tokio::io::Interest;
     use tokio::net::TcpStream;
-
     use tokio::sync::Semaphore;
     use tokio::task::yield_now;
 
@@ -145,10 +144,10 @@ mod tests {
     use crate::id::{CorrelationId, Endpoint, NodeId, PartitionIndex, TopicId};
     use crate::machine::{Effects, Input, Machine, RequestContext, Wakeup};
     use crate::message::{
-        ApiKey, FetchRequest, FetchResponse, FetchedPartition, FetchedTopic, Request, Response,
+        ApiKey, FetchRequest, FetchResponse, FetchedPartition, FetchedTopic, Listener, Request, Response,
     };
     use crate::time::{Duration, Instant, Now};
-    use crate::wire::{Listener, RequestHeader, decode_response, encode_request, encode_response_in_parts};
+    use crate::wire::{RequestHeader, decode_response, encode_request, encode_response_in_parts};
 
     const VERSION: i16 = 16;
 

@@ -91,7 +91,7 @@ fn a_segment_that_is_closed_is_synced_with_its_indexes() {
 
 #[test]
 fn a_batch_much_younger_than_the_first_of_its_segment_begins_a_new_one() {
-    let settings = LogSettings { segment_millis: 100, ..LogSettings::default() };
+    let settings = LogConfig { segment_millis: 100, ..LogConfig::default() };
     let mut bench = Bench::with(settings);
     // Timestamps: 10, 110, 111.
     for (count, salt) in [(1, 1), (1, 11), (2, 11)] {
@@ -196,7 +196,7 @@ fn appends_need_not_wait_for_a_closed_segment_or_a_periodic_sync() {
     assert!(in_foreground(&mut bench).is_empty());
 
     let mut bench = Bench::with_three_segments();
-    bench.log.configure(LogSettings { flush_messages: 1, ..bench.settings });
+    bench.log.configure(LogConfig { flush_messages: 1, ..bench.settings });
     bench.append(2, 6, 3);
     assert_eq!(in_foreground(&mut bench), [append.to_owned(), append.replace("append", "sync")]);
 }
@@ -234,7 +234,7 @@ fn a_flush_waits_for_the_background_only_if_that_makes_earlier_records_durable()
     for (number, (before, expected)) in cases.into_iter().enumerate() {
         let mut bench = Bench::with_three_segments();
         before.iter().for_each(|step| step(&mut bench));
-        bench.log.configure(LogSettings { flush_messages: 1, ..bench.settings });
+        bench.log.configure(LogConfig { flush_messages: 1, ..bench.settings });
         // It begins a new segment.
         bench.append(2, 6, 3);
         assert_eq!(turns_of_syncs_and_cuts(&mut bench), [expected], "case {number}");
@@ -246,8 +246,7 @@ fn a_flush_waits_for_the_background_only_if_that_makes_earlier_records_durable()
 fn the_batches_of_a_fetch_share_one_write_and_one_sync_in_each_segment() {
     let segment_bytes = 5 * batch(2, 0).size();
     for (count, segments) in [(5, 1), (8, 2)] {
-        let mut bench =
-            Bench::with(LogSettings { segment_bytes, flush_messages: 1, ..LogSettings::default() });
+        let mut bench = Bench::with(LogConfig { segment_bytes, flush_messages: 1, ..LogConfig::default() });
         for salt in 0..count {
             let fetched = batch(2, salt).with_position(Offset(2 * salt), LeaderEpoch(1));
             bench.log.append_fetched(&fetched, &mut bench.io).expect("it follows the end");

@@ -11,14 +11,14 @@ pub(super) const HOUR: i64 = 3_600_000;
 pub(super) const BUFFERS: CompactionBuffers = CompactionBuffers { keys_bytes_max: 1 << 20, read_bytes: 100 };
 
 /// Settings of a compacted topic whose segments take about `segment_bytes`.
-pub(super) fn settings(segment_bytes: usize) -> LogSettings {
-    LogSettings {
+pub(super) fn settings(segment_bytes: usize) -> LogConfig {
+    LogConfig {
         segment_bytes,
         index_interval_bytes: 100,
         cleanup: CleanupPolicy { delete: false, compact: true },
         min_cleanable_dirty_millionths: 0,
         delete_retention_millis: HOUR,
-        ..LogSettings::default()
+        ..LogConfig::default()
     }
 }
 

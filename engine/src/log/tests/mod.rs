@@ -20,6 +20,7 @@ use std::task::{Context, Poll, Waker};
 use bytes::Bytes;
 
 use super::*;
+use crate::config::LogConfig;
 use crate::epoch::LeaderEpoch;
 use crate::event::BatchId;
 use crate::id::TopicPartition;
@@ -53,7 +54,7 @@ fn batch(count: i64, salt: i64) -> RecordBatch {
     RecordBatch::parse(builder.build()).expect("built")
 }
 
-fn recover(disk: &MemoryDisk, settings: LogSettings) -> (PartitionLog, Option<RecoveryCut>) {
+fn recover(disk: &MemoryDisk, settings: LogConfig) -> (PartitionLog, Option<RecoveryCut>) {
     let (log, cut) = block_on(PartitionLog::recover(disk, partition(), settings, Shutdown::Unclean))
         .expect("nothing fails");
     log.invariants();
@@ -71,7 +72,7 @@ struct Bench {
     log: PartitionLog,
     io: LogIo,
     queue: VecDeque<(DiskOp, LogCompletion)>,
-    settings: LogSettings,
+    settings: LogConfig,
 }
 
 impl Bench {
@@ -83,10 +84,10 @@ impl Bench {
     }
 
     fn new(segment_bytes: usize) -> Self {
-        Bench::with(LogSettings { segment_bytes, ..LogSettings::default() })
+        Bench::with(LogConfig { segment_bytes, ..LogConfig::default() })
     }
 
-    fn with(settings: LogSettings) -> Self {
+    fn with(settings: LogConfig) -> Self {
         let log = PartitionLog::new(partition(), settings);
         Bench { disk: MemoryDisk::new(), log, io: LogIo::default(), queue: VecDeque::new(), settings }
     }

@@ -70,11 +70,11 @@ impl Model {
     /// A log that knows `tail` batches exactly.
     fn new(tail: usize, flush_messages: i64, sharing: Flushes) -> Self {
         let size = batch(2, 0).size();
-        let settings = LogSettings {
+        let settings = LogConfig {
             segment_bytes: 12 * size,
             index_interval_bytes: 2 * size as u64,
             flush_messages,
-            ..LogSettings::default()
+            ..LogConfig::default()
         };
         let mut bench = Bench::with(settings);
         bench.log.tail.limit(tail);

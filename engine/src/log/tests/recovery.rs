@@ -13,7 +13,7 @@ const SEGMENTS: [&str; 3] =
     ["00000000000000000000.log", "00000000000000000004.log", "00000000000000000008.log"];
 
 /// After recovery the files say what the log says: another one finds nothing to cut.
-fn recovers_for_good(disk: &MemoryDisk, settings: LogSettings) -> (PartitionLog, Option<RecoveryCut>) {
+fn recovers_for_good(disk: &MemoryDisk, settings: LogConfig) -> (PartitionLog, Option<RecoveryCut>) {
     let (log, cut) = recover(disk, settings);
     let (again, nothing) = recover(disk, settings);
     assert_eq!(nothing, None);
@@ -30,7 +30,7 @@ fn boundaries(bench: &Bench) -> Vec<(Offset, Offset)> {
 #[test]
 fn nothing_on_disk_is_an_empty_log() {
     let disk = MemoryDisk::new();
-    let (log, cut) = recover(&disk, LogSettings { segment_bytes: 100, ..LogSettings::default() });
+    let (log, cut) = recover(&disk, LogConfig { segment_bytes: 100, ..LogConfig::default() });
     assert_eq!((log.start_offset(), log.end_offset(), cut), (Offset(0), Offset(0), None));
     assert_eq!(disk.files(DIRECTORY), vec![]);
 }
@@ -220,7 +220,7 @@ fn a_bit_flipped_anywhere_cuts_the_log_before_the_batch_it_is_in() {
 
 #[test]
 fn after_a_clean_shutdown_what_no_checksum_covers_of_the_last_batches_is_not_believed() {
-    let mut bench = Bench::with(LogSettings { index_interval_bytes: 100, ..LogSettings::default() });
+    let mut bench = Bench::with(LogConfig { index_interval_bytes: 100, ..LogConfig::default() });
     for salt in 0..6 {
         bench.append(2, salt, 1);
     }
@@ -280,8 +280,7 @@ fn found_as(bench: &Bench, found: Found) -> (PartitionLog, Option<RecoveryCut>) 
 /// Three segments with an index entry each.
 fn closed() -> Bench {
     let segment_bytes = 2 * batch(2, 0).size();
-    let mut bench =
-        Bench::with(LogSettings { segment_bytes, index_interval_bytes: 1, ..LogSettings::default() });
+    let mut bench = Bench::with(LogConfig { segment_bytes, index_interval_bytes: 1, ..LogConfig::default() });
     for salt in 0..6 {
         bench.append(2, salt, if salt < 3 { 1 } else { 3 });
     }
@@ -403,7 +402,7 @@ fn a_closed_log_believes_no_checkpoint_that_its_batches_contradict() {
     {
         let segment_bytes = in_a_segment * batch(2, 0).size();
         let mut bench =
-            Bench::with(LogSettings { segment_bytes, index_interval_bytes, ..LogSettings::default() });
+            Bench::with(LogConfig { segment_bytes, index_interval_bytes, ..LogConfig::default() });
         for epoch in [0, 2, 5, 8].into_iter().flat_map(|epoch| std::iter::repeat_n(epoch, batches)) {
             bench.append(2, 0, epoch);
         }
@@ -428,8 +427,7 @@ fn a_closed_log_believes_no_checkpoint_that_its_batches_contradict() {
 #[test]
 fn the_check_of_the_epochs_cuts_no_closed_log_at_damage() {
     let size = batch(2, 0).size();
-    let settings =
-        LogSettings { segment_bytes: 8 * size, index_interval_bytes: 250, ..LogSettings::default() };
+    let settings = LogConfig { segment_bytes: 8 * size, index_interval_bytes: 250, ..LogConfig::default() };
     let mut bench = Bench::with(settings);
     (0..16).for_each(|salt| _ = bench.append(2, 0, if salt < 5 { 0 } else { 2 }));
     bench.log.close(&mut bench.io);
@@ -560,7 +558,7 @@ proptest! {
         if let Some(checkpoint) = checkpoint {
             disk.write(DIRECTORY, EPOCH_CHECKPOINT, &checkpoint);
         }
-        let settings = LogSettings { segment_bytes: 200, ..LogSettings::default() };
+        let settings = LogConfig { segment_bytes: 200, ..LogConfig::default() };
         let (log, _) = recovers_for_good(&disk, settings);
         // And it is a log one can write to.
         let end = log.end_offset();

@@ -10,7 +10,7 @@ const LATE: Timestamp = Timestamp(1_000_000);
 /// Three segments of four records with timestamps up to 11, 31 and 51.
 fn aging(retention_millis: i64, retention_bytes: i64) -> Bench {
     let mut bench = Bench::with_three_segments();
-    bench.settings = LogSettings { retention_millis, retention_bytes, ..bench.settings };
+    bench.settings = LogConfig { retention_millis, retention_bytes, ..bench.settings };
     bench.log.configure(bench.settings);
     bench
 }
@@ -47,7 +47,7 @@ fn append_without_timestamp(bench: &mut Bench) {
 
 #[test]
 fn a_segment_without_timestamps_goes_when_it_has_not_changed_for_too_long() {
-    let mut bench = Bench::with(LogSettings { retention_millis: 100, ..LogSettings::default() });
+    let mut bench = Bench::with(LogConfig { retention_millis: 100, ..LogConfig::default() });
     append_without_timestamp(&mut bench);
     assert_eq!(enforce(&mut bench, 1000, ALL), None);
     append_without_timestamp(&mut bench);
@@ -58,7 +58,7 @@ fn a_segment_without_timestamps_goes_when_it_has_not_changed_for_too_long() {
 
 #[test]
 fn a_segment_that_begins_without_a_timestamp_is_closed_by_the_clock() {
-    let settings = LogSettings { segment_millis: 100, retention_millis: -1, ..LogSettings::default() };
+    let settings = LogConfig { segment_millis: 100, retention_millis: -1, ..LogConfig::default() };
     let mut bench = Bench::with(settings);
     append_without_timestamp(&mut bench);
     for (now, segments) in [(1000, 1), (1100, 1), (1101, 2)] {
@@ -224,7 +224,7 @@ fn a_time_index_that_has_rotted_makes_no_segment_older_than_it_is() {
 
 #[test]
 fn with_flush_messages_nothing_counts_before_it_is_durable() {
-    let mut bench = Bench::with(LogSettings { flush_messages: 3, ..LogSettings::default() });
+    let mut bench = Bench::with(LogConfig { flush_messages: 3, ..LogConfig::default() });
     bench.append(2, 1, 0);
     bench.append(2, 2, 0);
     let mut seen = Vec::new();
@@ -251,7 +251,7 @@ fn synced_ends(bench: &mut Bench) -> Vec<i64> {
 #[test]
 fn batches_that_come_during_a_flush_may_share_the_next_one() {
     let durable_after_each_sync = |sharing| {
-        let mut bench = Bench::with(LogSettings { flush_messages: 1, ..LogSettings::default() });
+        let mut bench = Bench::with(LogConfig { flush_messages: 1, ..LogConfig::default() });
         bench.log.share_flushes(sharing);
         for salt in 0..4 {
             bench.append(1, salt, 0);
@@ -264,7 +264,7 @@ fn batches_that_come_during_a_flush_may_share_the_next_one() {
 
 #[test]
 fn a_follower_does_not_sync_each_batch_of_a_fetch() {
-    let mut bench = Bench::with(LogSettings { flush_messages: 1, ..LogSettings::default() });
+    let mut bench = Bench::with(LogConfig { flush_messages: 1, ..LogConfig::default() });
     for base in 0..4 {
         let sent = batch(1, base).with_position(Offset(base), LeaderEpoch(0));
         bench.log.append_as_follower(sent, &mut bench.io).expect("it follows the end");

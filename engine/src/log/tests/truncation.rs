@@ -133,7 +133,7 @@ fn records_that_come_back_after_an_unsynced_cut_are_cut_again_by_recovery() {
 #[test]
 fn flushes_that_wait_in_two_segments_end_after_a_cut_in_the_second() {
     let segment_bytes = 2 * batch(2, 0).size();
-    let mut bench = Bench::with(LogSettings { segment_bytes, flush_messages: 1, ..LogSettings::default() });
+    let mut bench = Bench::with(LogConfig { segment_bytes, flush_messages: 1, ..LogConfig::default() });
     for salt in 0..4 {
         bench.append(2, salt, 0);
     }
@@ -144,7 +144,7 @@ fn flushes_that_wait_in_two_segments_end_after_a_cut_in_the_second() {
 
 #[test]
 fn a_batch_behind_a_cut_within_a_batch_is_flushed() {
-    let mut bench = Bench::with(LogSettings { flush_messages: 1, ..LogSettings::default() });
+    let mut bench = Bench::with(LogConfig { flush_messages: 1, ..LogConfig::default() });
     bench.append(2, 0, 0);
     bench.append(4, 1, 0);
     bench.perform_all();

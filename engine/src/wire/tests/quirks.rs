@@ -10,7 +10,7 @@ use crate::message::{
     ApiKey, ApiRange, ApiVersionsRequest, ApiVersionsResponse, ConfigEntry, ConfigResource,
     ConfigResourceType, ConfigSource, ConfigType, DeleteTopicsRequest, DescribeClusterResponse,
     DescribeConfigsResponse, DescribedConfigs, EpochEndOffset, FEATURES, FetchRequest, FetchResponse,
-    FetchedPartition, FetchedTopic, ListOffsetsPartition, ListOffsetsRequest, MetadataRequest,
+    FetchedPartition, FetchedTopic, ListOffsetsPartition, ListOffsetsRequest, Listener, MetadataRequest,
     MetadataResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetSpec, ProduceResponse,
     ProducedPartition, RecordError, Request, Response, TopicRef,
 };
@@ -19,7 +19,7 @@ use crate::time::Duration;
 use crate::wire::header::write_response_header;
 use crate::wire::version::is_flexible;
 use crate::wire::{
-    DecodeError, FRAME_BYTES_MAX, Listener, Reached, advertised, api_versions, decode_request,
+    DecodeError, FRAME_BYTES_MAX, Reached, advertised, api_versions, decode_request,
     decode_request_to_answer, decode_response, encode_own_response, split_frame,
     unsupported_api_versions_reply,
 };

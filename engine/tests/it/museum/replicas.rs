@@ -17,11 +17,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use tribunal_engine::config::{BrokerConfig, Properties, TopicConfig};
+use tribunal_engine::config::{BrokerConfig, LogConfig, Properties, TopicConfig};
 use tribunal_engine::epoch::{BrokerEpoch, LeaderEpoch};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{Endpoint, IncarnationId, NodeId, TopicId, TopicPartition};
-use tribunal_engine::log::{LogIo, LogSettings, PartitionLog};
+use tribunal_engine::log::{LogIo, PartitionLog};
 use tribunal_engine::machine::{Effect, Effects};
 use tribunal_engine::message::{FetchedPartition, IsrMember};
 use tribunal_engine::metadata::{MetadataImage, MetadataRecord, PartitionImage};
@@ -91,7 +91,7 @@ impl Replicas {
             self.brokers.replay(Offset(offset), &register);
             let unfence = MetadataRecord::UnfenceBroker { broker: *node, broker_epoch: BrokerEpoch(offset) };
             self.brokers.replay(Offset(offset), &unfence);
-            let log = PartitionLog::new(partition(), LogSettings::default());
+            let log = PartitionLog::new(partition(), LogConfig::default());
             let settings = ReplicaSettings {
                 broker: *node,
                 lag_time_max: Duration::from_secs(30),

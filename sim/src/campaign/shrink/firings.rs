@@ -7,8 +7,9 @@ use tribunal_engine::time::Instant;
 
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
+use crate::scenario::action::Action;
 use crate::scenario::draft::Draft;
-use crate::scenario::plan::{Action, FaultPlan, Trigger};
+use crate::scenario::plan::{FaultPlan, Trigger};
 
 /// The keys that say when a fault fires, and which of its strikes it is.
 const OF_TRIGGER: [&str; 9] = ["at", "when", "after", "every", "from", "until", "times", "chance", "pick"];

@@ -16,19 +16,18 @@ mod symptom;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use toml::{Table, Value};
-
+use case::Case;
 pub(crate) use case::Size;
+use firings::Firing;
+use search::Search;
 pub(crate) use symptom::{Kind, PANIC, Symptom};
+use toml::{Table, Value};
 
 use super::{Runner, pool};
 use crate::judge::summary;
 use crate::scenario::draft::Draft;
 use crate::scenario::expect::Claim;
 use crate::scenario::{Guarantee, Scenario};
-use case::Case;
-use firings::Firing;
-use search::Search;
 
 /// So many seeds a step gets: one until nothing more goes away, then more. Most steps work at once or never.
 const SEEDS_OF_A_STEP: [usize; 3] = [1, 4, 12];
@@ -175,7 +174,7 @@ fn seeds(first: u64, others: &[u64]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::plan::Action;
+    use crate::scenario::action::Action;
     use crate::scenario::{self, Plan};
 
     #[test]

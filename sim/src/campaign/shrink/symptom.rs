@@ -5,8 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::RunSummary;
 use crate::judge::promise::Verdict;
+use crate::judge::summary::RunSummary;
 use crate::judge::watchdog::Watchdog;
 use crate::scenario::expect::{Claim, Seeds};
 use crate::scenario::{Guarantee, Plan, Scenario};

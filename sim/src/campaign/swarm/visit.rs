@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tribunal_worlds::{Fixed, World};
 
+use crate::campaign::pool;
 use crate::campaign::shrink::{Kind, Symptom};
-use crate::campaign::{RunSummary, pool};
 use crate::judge::promise::Verdict;
 use crate::judge::situation::{self, Situation};
 use crate::judge::summary;
+use crate::judge::summary::RunSummary;
 use crate::scenario::Severity;
 
 /// The result of one world.

@@ -5,7 +5,8 @@ use tribunal_reports::format;
 
 use super::expectation::Answer;
 use super::with;
-use crate::campaign::{ClaimAnswer, VariantResult};
+use crate::campaign::VariantResult;
+use crate::judge::summary::ClaimAnswer;
 use crate::scenario::expr::{Comparison, Expr, MaxOf, Metric, Quantity, Term, Value};
 use crate::scenario::units::percent;
 

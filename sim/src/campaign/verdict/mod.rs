@@ -10,15 +10,15 @@ mod exit;
 mod expectation;
 mod untested;
 
-use tribunal_reports::artifact::{Affected, GuaranteeVerdict, Outcome};
-use tribunal_reports::format;
-
 pub use exit::{Exit, exit};
 pub use expectation::expectations;
+use tribunal_reports::artifact::{Affected, GuaranteeVerdict, Outcome};
+use tribunal_reports::format;
 pub use untested::{not_tested, silent_faults};
 
-use crate::campaign::{Judged, RunSummary, VariantResult};
+use crate::campaign::VariantResult;
 use crate::judge::promise::Verdict;
+use crate::judge::summary::{Judged, RunSummary};
 use crate::scenario::Guarantee;
 
 /// Examples kept of one guarantee of one variant.

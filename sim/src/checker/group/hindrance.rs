@@ -10,7 +10,8 @@ use super::standstill::Reason;
 use crate::checker::FinishedRun;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{CommitOutcome, MemberLife, Transaction, TransactionEnd};
-use crate::scenario::plan::{Action, Commit, ConsumerPlan};
+use crate::scenario::action::Action;
+use crate::scenario::plan::{Commit, ConsumerPlan};
 
 /// Why a group stood still; `None` if that is in order.
 pub(super) fn reason(

@@ -11,7 +11,7 @@ use tribunal_worlds::Own;
 
 use crate::cli::starter::Files;
 use crate::cli::{Streams, new};
-use crate::report::quoted;
+use crate::judge::exhibit::quoted;
 use crate::scenario::Scenario;
 use crate::scenario::draft::Draft;
 use crate::scenario::plan::Commit;

@@ -9,6 +9,7 @@ use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use tribunal_reports::swarm::{Finding, Small, Swarm};
 
 use super::{Drawn, Output};
+use crate::judge::exhibit;
 use crate::campaign::shrink::{Kind, Shrinker};
 use crate::campaign::swarm::{self, Tally};
 use crate::campaign::verdict::{self, Exit};
@@ -163,7 +164,7 @@ fn again(swarm: &Swarm, finding: &Finding, folder: Option<&Path>) -> String {
     match finding.small.as_ref().zip(folder) {
         Some((small, folder)) => {
             let file: PathBuf = folder.join(&small.directory).join(SCENARIO);
-            format!("tribunal replay {}", report::quoted(&file.to_string_lossy()))
+            format!("tribunal replay {}", exhibit::quoted(&file.to_string_lossy()))
         }
         None => {
             format!("{} && tribunal replay world-{}.toml", swarm.print_command(finding.world), finding.world)

@@ -18,19 +18,18 @@ mod take;
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::epoch::LeaderEpoch;
-use tribunal_engine::event::{Event, QuorumRole};
-use tribunal_engine::id::{NodeId, TopicPartition};
-use tribunal_engine::log::{OWNER_FILE, directory_of};
-use tribunal_engine::storage::FileName;
-use tribunal_engine::time::Instant;
-
 pub use change::{Acknowledgement, Append, Cut, Deletion, HighWatermarkMove, LOST_AT_RESTART, MissingStart};
 pub use group::{AcceptedCommit, Arrival, Assigned, Departure, Expiration, Gamble, GroupView, Rebalance};
 pub use happening::{Happening, Phase, What, is_internal, partition_of};
 pub use partition::{Committed, PartitionView};
 pub use replica::ReplicaView;
 pub(crate) use replica::holds;
+use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::event::{Event, QuorumRole};
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::log::{OWNER_FILE, directory_of};
+use tribunal_engine::storage::FileName;
+use tribunal_engine::time::Instant;
 
 use crate::scenario::Plan;
 
@@ -151,18 +150,6 @@ impl ClusterView {
     pub fn active_controller(&self) -> Option<NodeId> {
         let leading = self.voters.iter().filter(|(_, voter)| voter.up && voter.role == QuorumRole::Leader);
         leading.max_by_key(|(_, voter)| voter.epoch).map(|(id, _)| *id)
-    }
-
-    /// Whether a log of the process failed at the disk since it started.
-    #[must_use]
-    pub fn has_failed_logs(&self, node: NodeId) -> bool {
-        let own = self.happenings.iter().rev().filter(|happening| happening.node == Some(node));
-        let mut told = own.filter_map(|happening| match happening.what {
-            What::Event(Event::StorageFailed { .. }) => Some(true),
-            What::Started => Some(false),
-            _ => None,
-        });
-        told.next().unwrap_or(false)
     }
 
     /// When a phase of the run began.

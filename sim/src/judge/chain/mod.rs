@@ -11,11 +11,17 @@ mod steps;
 mod tests;
 mod trace;
 
+pub use cause::{Cause, Removal, Strike};
+pub use grid::{GridCell, GridMoment, GridRow, OffsetGrid};
+pub use steps::ChainStep;
+use trace::Trace;
+pub(crate) use trace::log_at;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_reports::artifact::StepKind;
 
 use crate::checker::Excuse;
 use crate::checker::no_acked_record_lost::Lost;
@@ -23,13 +29,6 @@ use crate::evidence::history::RecordId;
 use crate::judge::promise::Judgement;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
-
-pub use cause::{Cause, Removal, Strike};
-pub use grid::{GridCell, GridMoment, GridRow, OffsetGrid};
-pub use steps::ChainStep;
-use trace::Trace;
-pub(crate) use trace::log_at;
-pub use tribunal_reports::artifact::StepKind;
 
 /// The lost records of one run.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

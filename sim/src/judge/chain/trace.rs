@@ -20,8 +20,8 @@ use crate::evidence::view::{
 use crate::ledger::{Entry, IN_TRANSIT, Place, Takeover};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
+use crate::scenario::action::Action;
 use crate::scenario::disk_fault::DiskFaultKind;
-use crate::scenario::plan::Action;
 
 /// Bytes of values packed into batches to find a record by its content: that takes a few milliseconds.
 const BUILT_MAX: usize = 1 << 20;

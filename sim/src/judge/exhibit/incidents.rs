@@ -13,7 +13,7 @@ use crate::scenario::Plan;
 const UNCOMMITTED_NS: u64 = 6_000_000_000;
 
 /// By start.
-pub(crate) fn incidents(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<Incident> {
+pub fn incidents(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<Incident> {
     let end_ns = measured.end.as_nanos().max(1);
     let losses = losses_by_firing(plan, run);
     let of_fault = |recovery: &FaultRecovery| {

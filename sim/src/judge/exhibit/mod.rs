@@ -19,6 +19,11 @@ mod story;
 mod transaction_story;
 mod windows;
 
+pub use groups::figures as group_figures;
+pub use incidents::incidents;
+pub use percentiles::percentiles;
+pub use replay::command;
+pub use replay::{hash_text, quoted, replay_command};
 use tribunal_engine::time::Instant;
 use tribunal_reports::artifact::{Exhibit, FaultBand, Outage, Phase as PhaseBand, Recovery};
 
@@ -27,14 +32,8 @@ use crate::evidence::view::{Phase, What};
 use crate::judge::measure::{Measured, active};
 use crate::judge::promise::{Judgement, judge_all};
 use crate::run::RunOutcome;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 use crate::scenario::{Plan, Scenario};
-
-pub use groups::figures as group_figures;
-pub(crate) use incidents::incidents;
-pub use percentiles::percentiles;
-pub(crate) use replay::command;
-pub use replay::{hash_text, quoted, replay_command};
 
 /// Windows the charts over time divide a run into.
 const WINDOWS: u64 = 200;

@@ -13,7 +13,7 @@ pub fn replay_command(file: &str, label: &str, seed: u64) -> String {
 }
 
 /// A command that takes one case.
-pub(crate) fn command(name: &str, file: &str, label: &str, seed: u64) -> String {
+pub fn command(name: &str, file: &str, label: &str, seed: u64) -> String {
     let variant = if label.is_empty() { String::new() } else { format!(" --variant {}", quoted(label)) };
     format!("tribunal {name} {}{variant} --seed {seed}", quoted(file))
 }

@@ -12,13 +12,13 @@ use tribunal_reports::artifact::StoryStep;
 use tribunal_reports::format;
 
 use super::{group_story, isr_story, result_story, transaction_story};
-use crate::evidence::fault::listed;
+use crate::evidence::fault::{FaultRecord, listed};
 use crate::evidence::view::{Happening, Phase, What};
 use crate::judge::measure::{FaultRecovery, Measured, leaders_at};
 use crate::judge::promise::{Judgement, Verdict};
-use crate::run::{FaultRecord, RunOutcome};
-use crate::scenario::action::{Hardware, settings};
-use crate::scenario::plan::{Action, Trigger};
+use crate::run::RunOutcome;
+use crate::scenario::action::{Action, Hardware, settings};
+use crate::scenario::plan::Trigger;
 use crate::scenario::{Guarantee, Plan};
 
 /// Sentences in a story.

@@ -15,8 +15,9 @@ use super::in_sync::{Step, Steps};
 use super::sends::Answers;
 use super::strikes::{barrier, ended, writers};
 use super::{AT_ONCE, Availability, FaultRecovery, Measured, Span, UNDER_WAY};
+use crate::evidence::fault::FaultRecord;
 use crate::ledger::{Harm, Lack};
-use crate::run::{FaultRecord, RunOutcome};
+use crate::run::RunOutcome;
 use crate::scenario::Plan;
 
 /// What speaks against a fault, the weightiest first.

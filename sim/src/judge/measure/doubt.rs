@@ -19,12 +19,12 @@ use super::{FaultRecovery, Latencies, ON_ITS_WAY, RunFacts, Span, active, by_fir
 use crate::checker::Recovery;
 use crate::checker::group::groups;
 use crate::checker::group::groups_progress::ends_in_a_slow_poll;
-use crate::evidence::fault::Sides;
+use crate::evidence::fault::{FaultRecord, Sides};
 use crate::evidence::history::{ProducerInfo, Send, UNDELIVERED};
-use crate::run::FaultRecord;
+use crate::scenario::action::Action;
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::expr::{Comparison, Expr, Facts, MaxOf, Metric, Quantity, Term, Value, Window};
-use crate::scenario::plan::{Action, Commit, ConsumerPlan, ProducerPlan};
+use crate::scenario::plan::{Commit, ConsumerPlan, ProducerPlan};
 use crate::scenario::{Guarantee, Plan};
 
 /// Whether a condition holds; `None` if nothing of the kind happened.

@@ -6,7 +6,8 @@ use tribunal_engine::time::Instant;
 
 use super::sites::{first_write, outages};
 use super::{Measured, Span, measure_site, sites};
-use crate::run::{FaultRecord, RunOutcome};
+use crate::evidence::fault::FaultRecord;
+use crate::run::RunOutcome;
 use crate::scenario::Plan;
 
 fn add_to<V: Default>(all: &mut BTreeMap<String, V>, more: &BTreeMap<String, V>, add: impl Fn(&mut V, &V)) {

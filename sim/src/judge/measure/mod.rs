@@ -46,38 +46,35 @@ mod unread;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use tribunal_engine::id::{NodeId, TopicPartition};
-use tribunal_engine::time::Instant;
-
-pub use crate::evidence::traffic::RackTraffic;
 pub use availability::Availability;
 pub use counts::Counts;
 pub use delay::cause;
 pub use doubt::decide;
 pub use end_to_end::Missed;
 pub use facts::RunFacts;
-#[expect(deprecated, reason = "programs made for a release may call it")]
-pub use group::lag;
-pub use group::{Backlog, GroupFigures, Lag, LagStep, Overload};
+pub use group::{Backlog, GroupFigures, Overload};
+use held_up::Turns;
 pub use latency::Latencies;
+use lingering::Lingering;
 pub(crate) use loss::by_firing as losses_by_firing;
+use pauses::Pauses;
 pub use recovery::{FaultRecovery, leaders_at};
+use serde::{Deserialize, Serialize};
 pub use sites::Across;
 pub(crate) use sites::exposure;
 pub use streams::StreamFigures;
 pub use throughput::Throughput;
 pub use transactions::TransactionCounts;
-
-use held_up::Turns;
-use lingering::Lingering;
-use pauses::Pauses;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::time::Instant;
 
 use crate::checker::Finding;
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{ProducerInfo, Send, SendOutcome};
+use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::Phase;
 use crate::judge::watchdog::Alarm;
-use crate::run::{FaultRecord, RunOutcome};
+use crate::run::RunOutcome;
 use crate::scenario::expr::Window;
 use crate::scenario::{Guarantee, Plan};
 

@@ -25,12 +25,12 @@ use super::in_sync::{Gone, Step, steps};
 use super::strikes::{barrier, during, lets_writes_be_answered, refusing, sides, writers};
 use super::throttle::Wait;
 use super::{Span, UNDER_WAY};
-use crate::evidence::fault::Sides;
+use crate::evidence::fault::{FaultRecord, Sides};
 use crate::evidence::view::{ClusterView, Happening, What};
-use crate::run::{FaultRecord, RunOutcome};
+use crate::run::RunOutcome;
 use crate::scenario::Plan;
+use crate::scenario::action::Action;
 use crate::scenario::disk_fault::DiskFaultKind;
-use crate::scenario::plan::Action;
 
 /// What clients take at least to hear of a change: they ask again after a while.
 const HEARD_WITHIN: Duration = Duration::from_millis(1_500);

@@ -9,7 +9,7 @@ use super::Span;
 use crate::evidence::history::Send;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 /// The pauses of each client, by start.
 pub(super) struct Pauses(BTreeMap<String, Vec<Span>>);

@@ -28,10 +28,11 @@ use super::strikes::{
 };
 use super::{AT_ONCE, Availability, Span};
 use crate::checker::Violation;
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{RecordId, Send};
 use crate::evidence::view::{ClusterView, What};
-use crate::run::{FaultRecord, RunOutcome};
-use crate::scenario::plan::Action;
+use crate::run::RunOutcome;
+use crate::scenario::action::Action;
 use crate::scenario::{Guarantee, Plan};
 
 /// What followed a fault, one of the times it fired.

@@ -12,9 +12,11 @@ use tribunal_reports::artifact::{Failover, MirrorFigures, SiteFigures, SiteLoss,
 
 use super::Latencies;
 use crate::checker::mirror::reached::reached;
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{AcrossSites, MirrorHistory};
-use crate::run::{FaultRecord, RunOutcome};
-use crate::scenario::plan::{Action, ConsumerPlan, FailOver, MirrorPlan};
+use crate::run::RunOutcome;
+use crate::scenario::action::Action;
+use crate::scenario::plan::{ConsumerPlan, FailOver, MirrorPlan};
 use crate::scenario::target::Target;
 use crate::scenario::{Guarantee, Plan};
 

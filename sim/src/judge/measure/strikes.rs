@@ -5,11 +5,12 @@ use tribunal_engine::message::ApiKey;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::{AT_ONCE, Span};
-use crate::evidence::fault::{Sides, Turn};
+use crate::evidence::fault::{FaultRecord, Sides, Turn};
 use crate::evidence::view::{Happening, What};
-use crate::run::{FaultRecord, RunOutcome};
+use crate::run::RunOutcome;
 use crate::scenario::Plan;
-use crate::scenario::plan::{Action, Strike};
+use crate::scenario::action::Action;
+use crate::scenario::plan::Strike;
 use crate::scenario::request_fault::{RequestFault, RequestFaultKind};
 
 /// The brokers among its targets.

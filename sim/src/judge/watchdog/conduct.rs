@@ -14,7 +14,7 @@ use super::Watched;
 use super::quiet::{recovery, recovery_of_clients};
 use crate::evidence::view::{Happening, What};
 use crate::judge::state::State;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 /// A follower usually finds the end of what it shares with its leader in one truncation, or in two after quick elections.
 const TRUNCATIONS_MAX: u32 = 2;

@@ -12,7 +12,7 @@ use super::quiet::{Quiet, recovery, recovery_of_clients};
 use crate::evidence::history::{Send, SendOutcome, WAITED};
 use crate::judge::measure::{Availability, Span};
 use crate::judge::state::State;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 impl Watched<'_> {
     /// The parts of outages that lie in one quiet time, and are longer than `patience`.

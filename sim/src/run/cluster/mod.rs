@@ -24,15 +24,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::rc::Rc;
 
-use tribunal_engine::broker::BrokerSettings;
-use tribunal_engine::controller::ControllerSettings;
-use tribunal_engine::driver::{BootError, Platform as _, ShutdownSignal, start_broker, start_controller};
-use tribunal_engine::id::{DirectoryId, Endpoint, IncarnationId, NodeId, TopicPartition};
-use tribunal_engine::offset::Offset;
-use tribunal_engine::rng::Rng;
-use tribunal_engine::time::{Duration, Instant};
-
-pub use crate::scenario::plan::OPERATOR;
 use halts::{HaltingPlatform, Halts};
 use machines::Machines;
 pub use recorder::Recorder;
@@ -41,18 +32,25 @@ use requests::{AtBroker, RequestFaults};
 pub(super) use sites::seen_from_elsewhere;
 pub(super) use speeds::Speed;
 use speeds::Speeds;
+use tribunal_engine::broker::BrokerSettings;
+use tribunal_engine::controller::ControllerSettings;
+use tribunal_engine::driver::{BootError, Platform as _, ShutdownSignal, start_broker, start_controller};
+use tribunal_engine::id::{DirectoryId, Endpoint, IncarnationId, NodeId, TopicPartition};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::rng::Rng;
+use tribunal_engine::time::{Duration, Instant};
 use witness::Witness;
 pub use world::{DiskFault, Host, NetworkFault, World};
 
 pub(in crate::run) use self::sampler::Sampler;
-use crate::runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
-use crate::scenario::Plan;
-use crate::scenario::plan::{Action, ConsumerPlan, FIRST_CONTROLLER, StreamPlan};
-
 use crate::evidence::fault::Hits;
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{Happening, What};
 use crate::run::workload::Members;
+use crate::runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
+use crate::scenario::Plan;
+use crate::scenario::action::Action;
+use crate::scenario::plan::{ConsumerPlan, FIRST_CONTROLLER, OPERATOR, StreamPlan};
 
 /// Port every broker listens on; hosts have names of their own.
 const PORT: u16 = 9092;

@@ -12,7 +12,8 @@ use super::{CONTROLLER_PORT, Cluster, Host, NetworkFault, PORT, Recorder, World 
 use crate::evidence::view::What;
 use crate::runtime::{Direction, HostId, LineSink, SlowLink, Wan};
 use crate::scenario::Plan;
-use crate::scenario::plan::{Action, Cut, OnPowerLoss};
+use crate::scenario::action::{Action, Cut};
+use crate::scenario::plan::OnPowerLoss;
 
 /// What a machine of a site is called in the simulation.
 pub(super) fn in_site(plan: &Plan, host: &str) -> String {

@@ -12,10 +12,11 @@ use crate::evidence::damage::DamageKind;
 use crate::evidence::view::{ClusterView, Rot, What};
 use crate::run::workload::SlowWork;
 use crate::runtime::{DiskFaultId, FaultId, HostId, SlowLink};
+use crate::scenario::action::Cut;
 use crate::scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use crate::scenario::distribution::Distribution;
 use crate::scenario::file_loss::{FileLoss, FileLossKind};
-use crate::scenario::plan::{ConsumerPlan, Cut, OnPowerLoss, StreamPlan};
+use crate::scenario::plan::{ConsumerPlan, OnPowerLoss, StreamPlan};
 
 /// How long a broker that is asked to stop waits for the controller's leave: the grace period of an orchestrator.
 /// Kafka alone would wait five minutes.

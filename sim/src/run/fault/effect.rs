@@ -9,7 +9,8 @@ use super::target::{resolve, resolve_apart, resolve_one, rest};
 use crate::evidence::fault::Sides;
 use crate::run::cluster::{ActiveRequestFault, Cluster, DiskFault, Host, NetworkFault, Speed, World as _};
 use crate::run::workload::{self, Progress, SlowWork};
-use crate::scenario::plan::{Action, Strike};
+use crate::scenario::action::Action;
+use crate::scenario::plan::Strike;
 use crate::scenario::target::Target;
 
 /// What has to be taken back when a fault ends.

@@ -8,11 +8,12 @@ use super::holds::Holds;
 use super::schedule::struck;
 use super::target::resolve_in_turn;
 use super::turns::Turns;
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::view::{Happening, What};
-use crate::run::FaultRecord;
 use crate::run::cluster::{Cluster, Host, World};
 use crate::run::workload::Progress;
-use crate::scenario::plan::{Action, FaultPlan, Strike};
+use crate::scenario::action::Action;
+use crate::scenario::plan::{FaultPlan, Strike};
 
 /// How long the end of load waits for a process that is stopping.
 const STOP_MAX: Duration = Duration::from_secs(60);

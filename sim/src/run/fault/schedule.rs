@@ -6,11 +6,12 @@ use tribunal_engine::time::{Duration, Instant};
 use super::facts::FactsOfSites;
 use super::firing::Firing;
 use super::holds::Holds;
-use crate::run::FaultRecord;
+use crate::evidence::fault::FaultRecord;
 use crate::run::cluster::{Cluster, Host, World as _, seen_from_elsewhere};
 use crate::run::workload::Load;
 use crate::scenario::Plan;
-use crate::scenario::plan::{Action, FaultPlan, Moment, Strike};
+use crate::scenario::action::Action;
+use crate::scenario::plan::{FaultPlan, Moment, Strike};
 use crate::scenario::timer::Timer;
 
 /// How often triggers are asked besides on every change of the cluster: client counts and time change in between.

@@ -4,8 +4,8 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::rng::Rng;
 
 use crate::evidence::view::{ClusterView, Committed};
-use crate::run::cluster::{Host, OPERATOR, World};
-use crate::scenario::plan::{database_host, mirror_host, worker_host};
+use crate::run::cluster::{Host, World};
+use crate::scenario::plan::{OPERATOR, database_host, mirror_host, worker_host};
 use crate::scenario::target::{Target, TargetExpr};
 
 /// The machines of a list of targets; empty if none of them exists at present (a partition without a leader). Several

@@ -5,16 +5,15 @@ use std::rc::Rc;
 
 use proptest::prelude::*;
 use tribunal_engine::broker::partition_of_group;
-use tribunal_engine::driver::Clock as _;
-use tribunal_engine::driver::Platform as _;
+use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::Schedule;
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::view::{ClusterView, Happening, What};
-use crate::run::FaultRecord;
 use crate::run::cluster::{Cluster, Host, Recorder, World as _};
 use crate::run::workload::Load;
 use crate::scenario::{Plan, planned};

@@ -10,7 +10,8 @@ use tribunal_engine::config::{
 };
 use tribunal_engine::id::{NodeId, TopicName};
 
-use super::{Action, Plan, Strike, TopicPlan};
+use super::{Plan, Strike, TopicPlan};
+use crate::scenario::action::Action;
 use crate::scenario::target::Target;
 
 /// Settings that say who a client is, or what its guarantees mean. They keep their value throughout a run.

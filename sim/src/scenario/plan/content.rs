@@ -10,13 +10,13 @@ pub const TOMBSTONE_HEADER: &str = "tribunal-id";
 const ID_BYTES: u64 = 16;
 
 /// The first four bytes of every value. The numbers of its producer and of the record follow.
-pub(crate) const VALUE_MAGIC: u32 = 0x5452_4942;
+pub const VALUE_MAGIC: u32 = 0x5452_4942;
 
 /// The most that a header takes in a batch besides its name and its value.
-pub(crate) const HEADER_HEAD_BYTES: u64 = 10;
+pub const HEADER_HEAD_BYTES: u64 = 10;
 
 /// The numbers of the producer and of the record that a value carries, if it is one of ours.
-pub(crate) fn id_in_value(value: &[u8]) -> Option<(u32, u64)> {
+pub fn id_in_value(value: &[u8]) -> Option<(u32, u64)> {
     let field = |from: usize, to: usize| value.get(from..to);
     let magic = u32::from_be_bytes(field(0, 4)?.try_into().ok()?);
     let producer = u32::from_be_bytes(field(4, 8)?.try_into().ok()?);
@@ -25,7 +25,7 @@ pub(crate) fn id_in_value(value: &[u8]) -> Option<(u32, u64)> {
 }
 
 /// A value for the steps of a stream: the name of a producer's record, or the result of another stream.
-pub(crate) fn text_of_value(value: &[u8]) -> String {
+pub fn text_of_value(value: &[u8]) -> String {
     id_in_value(value).map_or_else(
         || String::from_utf8_lossy(value).into_owned(),
         |(producer, sequence)| format!("p{producer}#{sequence}"),

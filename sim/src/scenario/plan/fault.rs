@@ -7,7 +7,7 @@ use std::time::Duration;
 use tribunal_engine::config::Properties;
 use tribunal_engine::id::NodeId;
 
-pub use crate::scenario::action::{Action, Cut};
+use crate::scenario::action::{Action, Cut};
 use crate::scenario::expr::Expr;
 use crate::scenario::target::{Target, TargetExpr};
 use crate::scenario::units::{DurationRange, show};
@@ -147,7 +147,7 @@ impl FaultPlan {
 }
 
 /// Brokers that one of `faults` adds, each once, however many faults add it.
-pub(crate) fn late_brokers(faults: &[FaultPlan]) -> BTreeSet<NodeId> {
+pub fn late_brokers(faults: &[FaultPlan]) -> BTreeSet<NodeId> {
     let strikes = faults.iter().flat_map(|fault| &fault.strikes);
     let targets = strikes.filter(|strike| strike.action == Action::Add).flat_map(|strike| &strike.targets.0);
     targets.filter_map(|target| if let Target::Broker(id) = target { Some(*id) } else { None }).collect()

@@ -36,9 +36,9 @@ pub use connector::ConnectorPlan;
 pub(crate) use connector::{database_host, worker_host};
 pub use content::TOMBSTONE_HEADER;
 pub(in crate::scenario) use content::mean_value_bytes;
-pub(crate) use content::{HEADER_HEAD_BYTES, VALUE_MAGIC, id_in_value, text_of_value};
-pub(crate) use fault::late_brokers;
-pub use fault::{Action, Cut, FaultPlan, Moment, Strike, Trigger};
+pub use content::{HEADER_HEAD_BYTES, VALUE_MAGIC, id_in_value, text_of_value};
+pub use fault::late_brokers;
+pub use fault::{FaultPlan, Moment, Strike, Trigger};
 pub use load::{
     Commit, ConsumerPlan, Disorder, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
     config_of_writer, member_host,

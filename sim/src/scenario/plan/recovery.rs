@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use tribunal_engine::config::GroupProtocol;
 
-use super::{Action, ConnectorPlan, ConsumerPlan, Plan, ProducerPlan, StreamPlan};
+use super::{ConnectorPlan, ConsumerPlan, Plan, ProducerPlan, StreamPlan};
+use crate::scenario::action::Action;
 
 /// With longer intervals between offset flushes, a run is undecided unless `settle` is stated.
 const CONNECTOR_WAIT_MAX: Duration = Duration::from_secs(1800);

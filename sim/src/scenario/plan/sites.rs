@@ -9,7 +9,8 @@ use tribunal_engine::config::{ConsumerConfig, ProducerConfig};
 use tribunal_engine::id::TopicName;
 use tribunal_mirror::FlowConfig;
 
-use super::{Action, ConsumerPlan, Plan, Strike};
+use super::{ConsumerPlan, Plan, Strike};
+use crate::scenario::action::Action;
 use crate::scenario::distribution::Distribution;
 use crate::scenario::target::Target;
 

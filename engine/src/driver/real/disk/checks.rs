@@ -17,7 +17,8 @@ use tokio::sync::Notify;
 
 use super::{FileDisk, elsewhere};
 use crate::offset::Offset;
-use crate::storage::{FileName, batches};
+use crate::record::batches;
+use crate::storage::FileName;
 
 /// Bytes that are read at a time.
 const READ_BYTES: u64 = 1 << 20;

@@ -11,7 +11,8 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 
 use super::FileDisk;
-use crate::storage::{BatchSearch, DiskDone, FileName};
+use crate::record::BatchSearch;
+use crate::storage::{DiskDone, FileName};
 
 /// How far bytes of each file were lent.
 #[derive(Debug, Default)]

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_reports::artifact::StepKind;
 
 use super::first_sentence;
 use super::members::owns;
 use crate::checker::group::Group;
-use crate::judge::chain::{LossChain, Losses, StepKind, log_at};
+use crate::judge::chain::{LossChain, Losses, log_at};
 use crate::judge::exhibit::group_story::{first_repeat, longest_rebalance};
 use crate::judge::promise::{Judgement, Verdict};
 use crate::run::RunOutcome;

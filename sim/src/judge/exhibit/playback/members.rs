@@ -10,7 +10,7 @@ use crate::checker::group::Group;
 use crate::evidence::history::{MemberLife, Ownership};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 /// Members that are drawn.
 const MEMBERS_MAX: usize = 8;

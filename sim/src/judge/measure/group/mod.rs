@@ -27,18 +27,16 @@ mod stopped;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use tribunal_engine::time::Instant;
-
-pub use crate::checker::group::lag::{Lag, LagStep};
-
 pub use backlog::Backlog;
 pub use capacity::Overload;
+use serde::{Deserialize, Serialize};
 pub(super) use standstill::held_up_by_a_transaction;
+use tribunal_engine::time::Instant;
 
 use super::pauses::Pauses;
 use super::{Latencies, Span};
 use crate::checker::Case;
+use crate::checker::group::lag::{Lag, LagStep};
 use crate::checker::group::{Group, groups};
 use crate::evidence::view::GroupView;
 use crate::run::RunOutcome;
@@ -185,14 +183,6 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, end: Instant) -> BTreeMap<S
     let pauses = Pauses::of(plan, run, end);
     let of = |group: Group<'_>| (group.table.name.clone(), figures(&group, plan, run, &pauses, end));
     groups(plan, &run.history, &run.view).map(of).collect()
-}
-
-/// How far a group was behind, step by step.
-#[deprecated(note = "`measure` gives the figures of every group, with its largest lag")]
-#[must_use]
-pub fn lag(plan: &Plan, run: &RunOutcome, table: &str) -> Option<Lag> {
-    let mut groups = groups(plan, &run.history, &run.view);
-    groups.find(|group| group.table.name == table).map(|group| Lag::of(&group))
 }
 
 /// The rebalances of a group: from its start to its end, or to the start of the next.

@@ -10,11 +10,12 @@ use tribunal_engine::time::Instant;
 
 use super::GroupFigures;
 use crate::checker::group::Group;
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{MemberLife, Ownership};
 use crate::judge::measure::strikes::stops_process;
-use crate::run::{FaultRecord, RunOutcome};
+use crate::run::RunOutcome;
 use crate::scenario::Plan;
-use crate::scenario::plan::Action;
+use crate::scenario::action::Action;
 
 /// How long a member may take to close: it gives up its partitions first.
 const CLOSE_MAX: Duration = Duration::from_secs(30);

@@ -8,9 +8,8 @@ use super::*;
 use crate::checker::group::sample::GroupSample;
 use crate::checker::sample::Sample;
 use crate::checker::transaction::sample::TransactionSample;
-use crate::evidence::fault::Turn;
+use crate::evidence::fault::{FaultRecord, Turn};
 use crate::evidence::view::Phase;
-use crate::run::FaultRecord;
 
 fn millis(count: u64) -> Duration {
     Duration::from_millis(count)

@@ -5,11 +5,11 @@ use tribunal_engine::client::Kafka;
 
 use super::final_read::{POLL, all_ends, left_in};
 use super::task::{Progress, run_long};
-use crate::run::cluster::{Cluster, OPERATOR};
+use crate::run::cluster::Cluster;
 use crate::run::workload::Load;
 use crate::runtime::SimPlatform;
 use crate::scenario::Plan;
-use crate::scenario::plan::ConnectorPlan;
+use crate::scenario::plan::{ConnectorPlan, OPERATOR};
 
 /// Reads them to the ends that they have now.
 pub fn read_connector(

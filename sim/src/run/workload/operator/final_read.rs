@@ -13,10 +13,11 @@ use tribunal_engine::time::Duration;
 
 use super::task::{LOOK_AGAIN, Progress, admin, run_long};
 use crate::evidence::history::{CommittedRead, History};
-use crate::run::cluster::{Cluster, OPERATOR};
+use crate::run::cluster::Cluster;
 use crate::run::workload::{Load, backlog};
 use crate::runtime::SimPlatform;
 use crate::scenario::Plan;
+use crate::scenario::plan::OPERATOR;
 
 /// So many groups are asked for their offsets one after the other. Each takes several round trips, in which all members go on polling.
 const GROUPS_IN_A_ROW: usize = 32;

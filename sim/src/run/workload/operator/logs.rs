@@ -10,8 +10,9 @@ use tribunal_engine::offset::Offset;
 
 use super::final_read::{POLL, all_ends, left_in};
 use super::task::{Progress, run_long};
-use crate::run::cluster::{Cluster, OPERATOR};
+use crate::run::cluster::Cluster;
 use crate::runtime::SimPlatform;
+use crate::scenario::plan::OPERATOR;
 
 /// What was kept of each record.
 pub(in crate::run) type Kept<T> = Rc<RefCell<BTreeMap<TopicPartition, BTreeMap<Offset, T>>>>;

@@ -12,11 +12,11 @@ use tribunal_streams::RawRecord;
 
 use super::final_read::{POLL, all_ends, left_in};
 use super::task::{Progress, run, run_long};
-use crate::run::cluster::{Cluster, OPERATOR};
+use crate::run::cluster::Cluster;
 use crate::run::workload::Load;
 use crate::runtime::SimPlatform;
 use crate::scenario::Plan;
-use crate::scenario::plan::StreamPlan;
+use crate::scenario::plan::{OPERATOR, StreamPlan};
 
 /// Starts clients on the operator's host.
 fn starter(

@@ -9,8 +9,9 @@ use tribunal_engine::id::Endpoint;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
 
-use crate::run::cluster::{Cluster, OPERATOR};
+use crate::run::cluster::Cluster;
 use crate::runtime::SimPlatform;
+use crate::scenario::plan::OPERATOR;
 
 /// How long the operator waits before it asks again.
 pub(super) const LOOK_AGAIN: Duration = Duration::from_millis(100);

@@ -4,9 +4,10 @@ use tribunal_engine::client::NewTopic;
 use tribunal_engine::id::TopicName;
 
 use super::{cannot_run, named_by};
+use crate::scenario::action::Action;
 use crate::scenario::codes;
 use crate::scenario::diagnostic::{Sink, TextProblem};
-use crate::scenario::plan::{Action, ConsumerPlan, FailOver, FaultPlan, MirrorPlan};
+use crate::scenario::plan::{ConsumerPlan, FailOver, FaultPlan, MirrorPlan};
 use crate::scenario::read::Section;
 use crate::scenario::target::{Target, TargetExpr};
 use crate::scenario::tree::Node;

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::{cannot_run, index_of};
+use crate::scenario::action::Action;
 use crate::scenario::diagnostic::Sink;
 use crate::scenario::lexer::{Token, Tokens};
-use crate::scenario::plan::{Action, FaultPlan, MirrorPlan, Strike};
+use crate::scenario::plan::{FaultPlan, MirrorPlan, Strike};
 use crate::scenario::read::Section;
 use crate::scenario::target::TargetExpr;
 use crate::scenario::tree::{Kind, Node, Table};
