@@ -40,7 +40,7 @@ part_format() {
 
 part_lints() {
     cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
-    cargo clippy --workspace --all-targets --features tribunal/persistent --locked -- -D warnings
+    cargo clippy --workspace --all-targets --locked -- -D warnings
     cargo check -p tribunal-engine --no-default-features --locked
     local core engine
     core=$(cargo tree -p tribunal-engine --no-default-features -e normal --locked)
@@ -176,13 +176,11 @@ part_metrics() {
 part_streams() {
     build "$1"
     if [ "$1" = sample ]; then
-        cargo test --locked -p tribunal-streams --features persistent --lib
         # Of an example that has tests, `cargo test` builds only the tests.
         cargo build --locked --examples
         quietly engine/streams/tests/kills.sh target/debug/examples 10 "$tribunal"
         return
     fi
-    cargo test --locked --features tribunal/persistent --test it streams::
     cargo build --release --locked --bin tribunal --example revenue --example shop
     for name in windowed-count table-join stream-join; do
         quietly "$tribunal" run "sim/tests/streams/$name.toml" --no-advice --out "target/ci/streams/$name"

@@ -19,8 +19,8 @@ use tribunal_bench::TURNS;
 use tribunal_bench::simulated::Simulated;
 use tribunal_bench::steady::{self, Arm, LOADS, Load};
 use tribunal_bench::stock::Stock;
-use tribunal_sim::scenario::Plan;
-use tribunal_sim::scenario::plan::{Network, RunSettings};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{Network, RunSettings};
 
 const SEED: u64 = 1;
 /// Simulated seconds under load before the clock runs.

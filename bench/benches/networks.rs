@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use criterion::{BenchmarkId, Criterion, SamplingMode, Throughput};
 use tribunal_bench::TURNS;
+use tribunal_scenario::load;
+use tribunal_scenario::plan::Network;
 use tribunal_sim::run::{RunOptions, run};
-use tribunal_sim::scenario::find;
-use tribunal_sim::scenario::plan::Network;
 
 fn main() {
     let mut criterion = Criterion::default()
@@ -17,7 +17,8 @@ fn main() {
         .measurement_time(Duration::from_secs(3))
         .configure_from_args();
     for name in ["steady", "leader-crash"] {
-        let (mut scenario, _) = find(Path::new(name)).expect("a scenario of the library");
+        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../scenarios/{name}.toml"));
+        let (mut scenario, _) = load(&file).expect("a scenario of the library");
         let mut group = criterion.benchmark_group(format!("networks/{name}"));
         group
             .sampling_mode(SamplingMode::Flat)

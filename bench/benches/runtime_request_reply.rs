@@ -10,9 +10,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tribunal_engine::driver::{Network as _, Platform as _};
 use tribunal_engine::id::Endpoint;
 use tribunal_engine::time::Duration;
-use tribunal_sim::runtime::{
-    HostSettings, Latency, NetworkSettings, RuntimeSettings, SimPlatform, Simulation,
-};
+use tribunal_runtime::{HostSettings, Latency, NetworkSettings, RuntimeSettings, SimPlatform, Simulation};
 
 const REQUEST_BYTES: usize = 100;
 const ONE_WAY: Duration = Duration::from_millis(1);

@@ -16,14 +16,14 @@ use plotters::prelude::*;
 use tribunal_bench::steady::{self, LOADS};
 use tribunal_bench::table;
 use tribunal_engine::id::TopicName;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::distribution::Distribution;
+use tribunal_scenario::plan::{Network, TopicPlan};
+use tribunal_scenario::units::{DurationRange, Rate};
 use tribunal_sim::judge::promise::Verdict;
 use tribunal_sim::judge::{self};
 use tribunal_sim::run::{self, RunOptions};
-use tribunal_sim::scenario::Plan;
-use tribunal_sim::scenario::action::Action;
-use tribunal_sim::scenario::distribution::Distribution;
-use tribunal_sim::scenario::plan::{Network, TopicPlan};
-use tribunal_sim::scenario::units::{DurationRange, Rate};
 
 /// Of so many runs the median counts.
 const ROUNDS: usize = 3;

@@ -10,7 +10,7 @@ use std::{env, fs};
 
 use expect_test::expect_file;
 use tribunal_bench::settings::{self, Effort};
-use tribunal_sim::scenario::seeds::SeedSet;
+use tribunal_scenario::seeds::SeedSet;
 
 fn main() {
     let arguments: Vec<String> = env::args().skip(1).collect();

@@ -9,14 +9,14 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
 
 use tribunal_engine::time::Duration;
-use tribunal_reports::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest, format};
+use tribunal_results::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest, format};
+use tribunal_scenario::plan::ClusterPlan;
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_scenario::units::Rate;
+use tribunal_scenario::{Plan, Scenario};
 use tribunal_sim::campaign::{self, CampaignOptions};
 use tribunal_sim::judge::measure::Latencies;
 use tribunal_sim::run::{self, RunOptions, RunOutcome};
-use tribunal_sim::scenario::plan::ClusterPlan;
-use tribunal_sim::scenario::seeds::SeedSet;
-use tribunal_sim::scenario::units::Rate;
-use tribunal_sim::scenario::{self, Plan, Scenario};
 
 use crate::table;
 
@@ -75,10 +75,10 @@ struct Reads {
 /// If a run fails: our own bug.
 #[must_use]
 pub fn run(effort: &Effort) -> LoadTest {
-    let (mut scenario, _) = scenario::parse("settings.toml", SCENARIO)
+    let (mut scenario, _) = tribunal_scenario::parse("settings.toml", SCENARIO)
         .unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
     let curve = |plan: &Plan| {
-        let value = |axis: &scenario::plan::Axis| plan.axis_values[&axis.name].clone();
+        let value = |axis: &tribunal_scenario::plan::Axis| plan.axis_values[&axis.name].clone();
         LoadCurve { values: scenario.axes.iter().map(value).collect(), points: Vec::new() }
     };
     let mut curves: Vec<LoadCurve> = scenario.variants.iter().map(curve).collect();
@@ -96,7 +96,7 @@ pub fn run(effort: &Effort) -> LoadTest {
         }
     }
     curves.retain(|curve| !curve.points.is_empty());
-    let name = |axis: &scenario::plan::Axis| {
+    let name = |axis: &tribunal_scenario::plan::Axis| {
         let known = NAMES.iter().find(|(short, _)| *short == axis.name);
         known.map_or(axis.name.clone(), |(_, name)| (*name).to_owned())
     };
@@ -182,7 +182,7 @@ fn note_reads(outcome: &RunOutcome, reads: &mut Reads) {
 
 /// The cost model, in words.
 fn basis(cluster: &ClusterPlan) -> Vec<String> {
-    let nanos = |nanos: u64| scenario::units::show(Duration::from_nanos(nanos));
+    let nanos = |nanos: u64| tribunal_scenario::units::show(Duration::from_nanos(nanos));
     let megabytes = |bytes: u64| format!("{} MB/s", format::count(bytes / 1_000_000));
     vec![
         format!(

@@ -3,11 +3,11 @@
 use std::rc::Rc;
 
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
 use tribunal_sim::checker;
 use tribunal_sim::evidence::view::ClusterView;
 use tribunal_sim::run::cluster::{Cluster, Recorder};
 use tribunal_sim::run::workload::{self, Load};
-use tribunal_sim::scenario::Plan;
 
 use crate::steady::Arm;
 

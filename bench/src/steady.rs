@@ -4,8 +4,8 @@ use std::path::Path;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Duration;
-use tribunal_sim::scenario::Plan;
-use tribunal_sim::scenario::units::Rate;
+use tribunal_scenario::Plan;
+use tribunal_scenario::units::Rate;
 
 /// A load: what to call it, and records per second of each producer if not the file's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -42,7 +42,7 @@ pub fn plan(load: Load) -> Plan {
 #[must_use]
 pub fn plan_of(file: &str) -> Plan {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
-    let (scenario, _) = tribunal_sim::scenario::load(&path)
+    let (scenario, _) = tribunal_scenario::load(&path)
         .unwrap_or_else(|problems| panic!("{} cannot be read: {problems:?}", path.display()));
     scenario.variants.into_iter().next().expect("a scenario has a variant")
 }

@@ -19,14 +19,14 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{Endpoint, IncarnationId, NodeId};
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Now};
+use tribunal_runtime::stock::{StockHost, StockPlatform};
+use tribunal_runtime::{CpuSettings, HostSettings};
+use tribunal_scenario::Plan;
+use tribunal_scenario::distribution::Distribution;
+use tribunal_scenario::plan::ProducerPlan;
 use tribunal_sim::evidence::history::RecordId;
 use tribunal_sim::run::cluster::{directory_of, host_name};
 use tribunal_sim::run::workload::new_topics;
-use tribunal_sim::runtime::stock::{StockHost, StockPlatform};
-use tribunal_sim::runtime::{CpuSettings, HostSettings};
-use tribunal_sim::scenario::Plan;
-use tribunal_sim::scenario::distribution::Distribution;
-use tribunal_sim::scenario::plan::ProducerPlan;
 
 use crate::steady::{self, Arm};
 

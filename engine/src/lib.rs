@@ -6,6 +6,8 @@
 //! same broker runs on tokio, on a simulation and in a unit test.
 //!
 //! Start reading at [`broker`]; `engine/ARCHITECTURE.md` has the map and the invariants.
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 pub mod broker;
 mod codec;

@@ -2,11 +2,13 @@
 //!
 //! The gzip header carries no time and no operating system, so the same artifact gives the same bytes.
 
-use crate::artifact::{ArtifactError, RunArtifact};
+use std::io::{Read as _, Write as _};
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use flate2::{Compression, GzBuilder, read::GzDecoder};
-use std::io::{Read as _, Write as _};
+use flate2::read::GzDecoder;
+use flate2::{Compression, GzBuilder};
+use tribunal_results::artifact::{ArtifactError, RunArtifact};
 
 /// The media type of the element; the page names its encoding for whoever wants to unpack it by hand.
 pub(crate) const MEDIA_TYPE: &str = "application/octet-stream+gzip+base64";

@@ -12,13 +12,13 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Instant, Timestamp};
+use tribunal_scenario::{Guarantee, Scenario};
 
 use crate::checker::{Case, Finding, Recovery, Violation};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
 use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, What};
 use crate::run::RunOutcome;
-use crate::scenario::{self, Guarantee, Scenario};
 
 pub(crate) const FAULT: &str = "kill";
 
@@ -51,7 +51,7 @@ target = "leader(orders/0)"
 for = "12s"
 "#
     );
-    scenario::parse("folder/sample.toml", &text).unwrap_or_else(|problems| panic!("{problems}")).0
+    tribunal_scenario::parse("folder/sample.toml", &text).unwrap_or_else(|problems| panic!("{problems}")).0
 }
 
 pub(crate) fn orders() -> TopicPartition {
@@ -228,4 +228,9 @@ pub(crate) fn with_finding(mut outcome: RunOutcome, found: Finding) -> RunOutcom
     outcome.findings.retain(|finding| finding.guarantee != found.guarantee);
     outcome.findings.push(found);
     outcome
+}
+
+/// The scenario of a text that is valid.
+pub(crate) fn planned(text: &str) -> Scenario {
+    tribunal_scenario::parse("planned.toml", text).unwrap_or_else(|problems| panic!("{problems}")).0
 }

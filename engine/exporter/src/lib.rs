@@ -2,6 +2,8 @@
 //!
 //! Processes put snapshots on a [`Board`]. `series` gives their values the names of Strimzi's JMX exporter rules and of Kafka
 //! Exporter, `text` encodes those, and [`Server`] answers scrapes.
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod board;
 mod series;

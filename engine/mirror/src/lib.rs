@@ -3,6 +3,8 @@
 //! [`MirrorConfig`] reads `mm2.properties`. Each [`Flow`] copies one direction: a source connector on a Connect worker copies the
 //! records, and beside it run the offset syncs, the checkpoints, the sync of group offsets and the heartbeats. [`status`] says how
 //! far a flow has come. Everything logs through the `tracing` crate.
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod ask;
 mod checkpoints;

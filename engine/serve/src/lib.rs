@@ -6,6 +6,8 @@
 //! members, waits, and stops them.
 //!
 //! The engine and its shell are the simulation's; only the platform is another (`tribunal_engine::driver::real`).
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod bootstrap;
 mod cluster;

@@ -14,7 +14,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::partition_log::PartitionLog;
-use super::recovery::Shutdown;
 use super::scan::read_file;
 use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::id::{TopicId, TopicPartition};

@@ -25,9 +25,9 @@ pub use progress::Progress;
 
 use crate::file_range::FileRange;
 use crate::id::compare_names;
+use crate::record::BatchSearch;
 #[cfg(test)]
 pub(crate) use crate::record::{BatchBuilder, Compression};
-use crate::record::{BatchSearch, batches};
 
 /// A file: a directory and a name within it. Directories are flat; `orders-0/00000000000000000000.log`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

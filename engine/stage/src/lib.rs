@@ -5,6 +5,8 @@
 //! Everything but the nodes runs on the thread of the caller, inside [`tribunal_engine::client::block_on`].
 //!
 //! A fault lasts as long as its [`Hold`].
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod folder;
 mod gateway;

@@ -88,17 +88,13 @@ const USES_VOCABULARY: &[&str] = &[
 /// The rooms of the simulation, in order: a room may use only rooms that its row names. `sim/ARCHITECTURE.md` walks
 /// through them.
 const ROOMS: &[(&str, &[&str])] = &[
-    ("scenario", &[]),
-    ("runtime", &[]),
-    ("evidence", &["scenario"]),
-    ("ledger", &["scenario", "evidence"]),
-    ("checker", &["scenario", "evidence", "ledger"]),
-    ("run", &["scenario", "runtime", "evidence", "ledger", "checker"]),
-    ("judge", &["scenario", "evidence", "ledger", "checker", "run"]),
-    ("campaign", &["scenario", "run", "judge"]),
-    ("report", &["scenario", "evidence", "run", "judge", "campaign"]),
-    ("served", &["scenario"]),
-    ("cli", &["scenario", "runtime", "evidence", "run", "judge", "campaign", "report", "served"]),
+    ("evidence", &[]),
+    ("ledger", &["evidence"]),
+    ("checker", &["evidence", "ledger"]),
+    ("run", &["evidence", "ledger", "checker"]),
+    ("judge", &["evidence", "ledger", "checker", "run"]),
+    ("campaign", &["run", "judge"]),
+    ("report", &["evidence", "run", "judge", "campaign"]),
 ];
 
 fn root() -> PathBuf {
@@ -119,30 +115,18 @@ fn rust_files(directory: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
+/// The directories of the workspace's crates.
+fn members() -> Vec<String> {
+    let manifest = fs::read_to_string(root().join("Cargo.toml")).expect("the workspace's manifest");
+    let list = manifest.lines().find(|line| line.starts_with("members = ")).expect("its members");
+    list.split('"').skip(1).step_by(2).map(str::to_owned).collect()
+}
+
 fn sources() -> Vec<(PathBuf, String)> {
     let mut files = Vec::new();
-    for part in [
-        "engine",
-        "engine/connect",
-        "engine/exporter",
-        "engine/mirror",
-        "engine/serve",
-        "engine/stage",
-        "engine/streams",
-        "reports",
-        "sim",
-        "sim/alerts",
-        "sim/connect",
-        "sim/mirror",
-        "sim/settings",
-        "sim/streams",
-        "sim/tribunal",
-        "sim/try",
-        "sim/worlds",
-        "bench",
-    ] {
+    for part in members() {
         for folder in ["src", "tests", "benches"] {
-            rust_files(&root().join(part).join(folder), &mut files);
+            rust_files(&root().join(&part).join(folder), &mut files);
         }
     }
     files
@@ -252,32 +236,4 @@ fn nothing_is_left_to_be_fixed_later() {
         .map(|(path, _)| path.display().to_string())
         .collect();
     assert!(marked.is_empty(), "open marks in:\n{}", marked.join("\n"));
-}
-
-#[test]
-fn no_run_names_the_crates_of_real_processes() {
-    let source = root().join("sim/src");
-    let naming: Vec<String> = sources()
-        .into_iter()
-        .filter(|(path, _)| module_of(path, &source).is_some_and(|room| room != "cli" && room != "served"))
-        .filter(|(_, text)| {
-            ["tribunal_serve", "tribunal_stage", "tribunal_try"].iter().any(|name| text.contains(name))
-        })
-        .map(|(path, _)| path.display().to_string())
-        .collect();
-    assert!(naming.is_empty(), "they may use clocks, threads and entropy:\n{}", naming.join("\n"));
-}
-
-#[test]
-fn only_the_runtime_names_turmoil() {
-    let naming: Vec<String> = sources()
-        .into_iter()
-        .filter(|(path, _)| !path.starts_with(root().join("sim/src/runtime")))
-        .filter(|(path, _)| {
-            path.starts_with(root().join("sim/src")) || path.starts_with(root().join("engine/src"))
-        })
-        .filter(|(_, text)| text.contains("turmoil::") || text.contains("turmoil_net"))
-        .map(|(path, _)| path.display().to_string())
-        .collect();
-    assert!(naming.is_empty(), "turmoil is named outside sim/src/runtime:\n{}", naming.join("\n"));
 }

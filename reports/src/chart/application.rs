@@ -1,14 +1,14 @@
 //! The charts of an application's trial, on one time axis.
 
 use maud::{Markup, html};
+use tribunal_results::application::{Activity, ApplicationTrial, Progress};
+use tribunal_results::artifact::FaultBand;
+use tribunal_results::format;
 
 use super::latency::time_axis;
 use super::plot::{Axis, Frame, Series, draw};
 use super::svg::{AXIS, Drawing, TOP, raw, tints};
 use super::time_scale::{LEFT, RIGHT, TimeScale, WIDTH, round_step};
-use crate::application::{Activity, ApplicationTrial, Progress};
-use crate::artifact::FaultBand;
-use crate::format;
 
 const LANE: u32 = 22;
 const HEIGHT: u32 = 130;

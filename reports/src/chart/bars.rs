@@ -1,12 +1,12 @@
 //! The latency of the variants as bars: the median inside the 99th percentile.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::Percentiles;
+use tribunal_results::format;
 
 use super::plot::{Axis, Frame, Series, draw};
 use super::svg::{AXIS, Drawing, raw, wrapped};
 use super::time_scale::round_step;
-use crate::artifact::Percentiles;
-use crate::format;
 
 const WIDTH: u32 = 400;
 const LEFT: u32 = 8;

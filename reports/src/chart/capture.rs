@@ -1,9 +1,9 @@
 //! The changes of a database over time: committed, captured, stored and confirmed.
 
 use maud::Markup;
+use tribunal_results::artifact::{CapturePoint, CaptureTrack};
 
 use super::{Run, counts};
-use crate::artifact::{CapturePoint, CaptureTrack};
 
 /// The name of a line, and its value at a point.
 type Line = (&'static str, fn(&CapturePoint) -> u64);

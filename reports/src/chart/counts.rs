@@ -1,13 +1,13 @@
 //! Counts over time, each as a line of steps.
 
 use maud::{Markup, html};
+use tribunal_results::format;
 
 use super::Run;
 use super::latency::time_axis;
 use super::plot::{Axis, Frame, Series, draw};
 use super::svg::{AXIS, TOP, panel_shell, raw, tints};
 use super::time_scale::{LEFT, RIGHT, WIDTH, round_step};
-use crate::format;
 
 const HEIGHT: u32 = 120;
 

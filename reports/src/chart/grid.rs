@@ -1,10 +1,11 @@
 //! The offset grid: one row per replica, one column per offset, at up to three moments.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{GridCell, GridMoment, OffsetGrid};
+use tribunal_results::format;
+
 use super::svg::{Drawing, TOP, clip, left_label, num};
 use super::time_scale::{LEFT, WIDTH};
-use crate::artifact::{GridCell, GridMoment, OffsetGrid};
-use crate::format;
-use maud::{Markup, html};
 
 /// Columns and moments that fit.
 const COLUMNS_MAX: u32 = 24;

@@ -1,9 +1,10 @@
 //! Seeds against variants: one small cell each, its shape tells the outcome as well as its colour.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{Campaign, CampaignRow, Outcome};
+
 use super::svg::{Drawing, TOP, clip, num};
 use super::time_scale::{LEFT, RIGHT, WIDTH};
-use crate::artifact::{Campaign, CampaignRow, Outcome};
-use maud::{Markup, html};
 
 /// Sides of a cell, with its gap: as large as fits, within these.
 const CELL_MAX: f64 = 14.0;

@@ -1,10 +1,11 @@
 //! How one record was lost, as a ladder: one column per actor, one rung per step, time downwards.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{ChainStep, LossChain, StepKind};
+use tribunal_results::format;
+
 use super::svg::{Drawing, TOP, clip, num, text_width};
 use super::time_scale::WIDTH;
-use crate::artifact::{ChainStep, LossChain, StepKind};
-use crate::format;
-use maud::{Markup, html};
 
 /// Rungs of a ladder; a longer chain is cut, and the page says so.
 pub(crate) const RUNGS_MAX: usize = 40;

@@ -1,12 +1,13 @@
 //! Lanes over time: phases, story marks and faults; brokers with their roles.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{
+    BrokerLane, BrokerState, Exhibit, FaultBand, ReplicaRole, RoleInterval, StateInterval,
+};
+
 use super::Run;
 use super::svg::{TOP, clip, left_label, left_label_text, num, text_width, time_panel};
 use super::time_scale::{LEFT, RIGHT};
-use crate::artifact::{
-    BrokerLane, BrokerState, Exhibit, FaultBand, ReplicaRole, RoleInterval, StateInterval,
-};
-use maud::{Markup, html};
 
 /// Faults with a lane of their own; more share the last lane.
 const FAULT_LANES_MAX: usize = 12;

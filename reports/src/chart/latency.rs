@@ -1,13 +1,14 @@
 //! Latency over time: median, 99th percentile and maximum of each window, on a logarithmic axis; gaps stay gaps.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{Exhibit, LatencyWindow, RunArtifact};
+use tribunal_results::format;
+
 use super::Run;
 use super::log_scale::{log10_micro, ticks};
 use super::plot::{Axis, Frame, Series, draw};
 use super::svg::{AXIS, Drawing, TOP, num, panel_shell, raw, tints};
 use super::time_scale::{LEFT, RIGHT, TimeScale, WIDTH};
-use crate::artifact::{Exhibit, LatencyWindow, RunArtifact};
-use crate::format;
-use maud::{Markup, html};
 
 /// Windows a chart can show: more than one to a pixel would only cost bytes.
 const WINDOWS_MAX: usize = 900;

@@ -1,12 +1,13 @@
 //! Rising load: what comes through of it, and how long a write takes, on logarithmic axes.
 
+use maud::{Markup, html};
+use tribunal_results::format;
+use tribunal_results::load_test::{LoadCurve, LoadPoint, LoadTest};
+
 use super::latency::{above, axis, below};
 use super::log_scale::log10_micro;
 use super::plot::{Axis, Frame, Series, draw};
 use super::svg::{AXIS, Drawing, raw};
-use crate::format;
-use crate::load_test::{LoadCurve, LoadPoint, LoadTest};
-use maud::{Markup, html};
 
 /// A chart: its name, and its lines with their places in the legend.
 pub(crate) type Panel<'a> = (String, Vec<(usize, &'a LoadCurve)>);

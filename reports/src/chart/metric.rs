@@ -1,14 +1,14 @@
 //! One of Kafka's metrics over time, with a line for each source. A gap is a time in which the source reported nothing.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::MetricSeries;
+use tribunal_results::format;
 
 use super::Run;
 use super::latency::time_axis;
 use super::plot::{Axis, Frame, Series, draw};
 use super::svg::{AXIS, TOP, panel_shell, raw, tints};
 use super::time_scale::{LEFT, RIGHT, WIDTH, round_step};
-use crate::artifact::MetricSeries;
-use crate::format;
 
 const HEIGHT: u32 = 72;
 /// Points of a line; of neighbors the highest stays.

@@ -40,9 +40,8 @@ pub(crate) use overview::overview;
 pub(crate) use owners::{OWNER_LANES_MAX, owner_lanes};
 pub(crate) use percentile::{percentiles, percentiles_sentence};
 pub(crate) use step::{isr, lag_age, lag_records};
-
-use crate::artifact::{Exhibit, FaultBand};
 use time_scale::TimeScale;
+use tribunal_results::artifact::{Exhibit, FaultBand};
 
 /// What every panel over time of one run shares.
 #[derive(Clone, Copy)]

@@ -1,12 +1,14 @@
 //! Results per window, stacked, with a strip that marks when nothing succeeded.
 
+use std::cmp::Reverse;
+
+use maud::{Markup, html};
+use tribunal_results::artifact::OutcomeWindow;
+use tribunal_results::format;
+
 use super::Run;
 use super::svg::{TOP, clip, left_label, num, text_width, time_panel};
 use super::time_scale::{LEFT, RIGHT, TimeScale, round_step};
-use crate::artifact::OutcomeWindow;
-use crate::format;
-use maud::{Markup, html};
-use std::cmp::Reverse;
 
 /// Height of the bars.
 const BARS: u32 = 110;

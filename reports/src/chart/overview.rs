@@ -1,14 +1,14 @@
 //! One run at a glance: faults, writes, outages, losses and consumers on one time axis.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::StepKind;
+use tribunal_results::format;
 
 use super::Run;
 use super::lanes::hatching;
 use super::outcome::{outage_labels, stacked_bars};
 use super::svg::{TOP, clip, left_label, num, text_width, time_panel};
 use super::time_scale::{LEFT, RIGHT, TimeScale};
-use crate::artifact::StepKind;
-use crate::format;
 
 const LANE: u32 = 22;
 const WRITES: u32 = 44;

@@ -1,9 +1,10 @@
 //! Swimlanes of a consumer group: its rebalances, and one lane for each partition with its owners.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{GroupTrack, OwnerInterval};
+
 use super::Run;
 use super::svg::{TOP, left_label, num, text_width, time_panel};
-use crate::artifact::{GroupTrack, OwnerInterval};
-use maud::{Markup, html};
 
 /// Lanes of partitions; a page with more is a wall.
 pub(crate) const OWNER_LANES_MAX: usize = 40;

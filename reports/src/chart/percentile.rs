@@ -1,12 +1,13 @@
 //! The whole distribution of each variant, on an axis of nines.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{Curve, Variant};
+use tribunal_results::format;
+
 use super::log_scale::{DECADE, log10_micro, ratio_log10_micro, ticks};
 use super::plot::{Axis, Frame, Series, draw};
 use super::svg::{Drawing, raw};
 use super::time_scale::{LEFT, RIGHT, WIDTH};
-use crate::artifact::{Curve, Variant};
-use crate::format;
-use maud::{Markup, html};
 
 /// Colours that can be told apart; more variants share them, and their lines are thinner.
 const COLOURS: usize = 4;

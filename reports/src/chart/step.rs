@@ -1,11 +1,12 @@
 //! Quantities that jump: size of the ISR, consumer lag.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{IsrTrack, LagTrack, LagWindow};
+use tribunal_results::format;
+
 use super::Run;
 use super::svg::{TOP, left_label, num, time_panel};
 use super::time_scale::{LEFT, RIGHT, round_step};
-use crate::artifact::{IsrTrack, LagTrack, LagWindow};
-use crate::format;
-use maud::{Markup, html};
 
 /// Height of the plot.
 const HEIGHT: u32 = 84;

@@ -1,10 +1,11 @@
 //! The shell of a drawing: size, name, description, and for panels over time the scale, the grid and the faults.
 
+use maud::{Markup, PreEscaped, html};
+use tribunal_results::artifact::FaultBand;
+use tribunal_results::format;
+
 use super::Run;
 use super::time_scale::{LEFT, RIGHT, TimeScale, WIDTH};
-use crate::artifact::FaultBand;
-use crate::format;
-use maud::{Markup, PreEscaped, html};
 
 /// Room below a plot for the labels of its time axis.
 pub(super) const AXIS: u32 = 24;

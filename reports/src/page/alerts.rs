@@ -1,9 +1,9 @@
 //! The user's alert rules beside what the faults did.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::{AlertTrial, FindingKind, RuleStatus};
 
 use super::parts::{self, words};
-use crate::artifact::{AlertTrial, FindingKind, RuleStatus};
 
 /// For the first screen: how often each kind of finding was made, the most serious first.
 pub(super) fn summary(trial: &AlertTrial) -> Markup {

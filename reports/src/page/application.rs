@@ -1,12 +1,12 @@
 //! The page of `tribunal try`.
 
 use maud::{Markup, html};
+use tribunal_results::application::{ApplicationTrial, Progress, Verdict};
+use tribunal_results::format;
 
 use super::parts::{class, table, words};
 use super::{document, favicon};
-use crate::application::{ApplicationTrial, Progress, Verdict};
 use crate::chart::{instance_lanes, line_swatch, progress};
-use crate::format;
 
 const PARTITIONS_MAX: usize = 32;
 

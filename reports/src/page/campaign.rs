@@ -1,9 +1,11 @@
 //! All seeds: who was hit, what they have in common, and what a zero proves.
 
-use super::parts::{self, Figure, numbers, words};
-use crate::artifact::{Campaign, CampaignRow, Outcome, RunArtifact};
-use crate::{chart, format};
 use maud::{Markup, html};
+use tribunal_results::artifact::{Campaign, CampaignRow, Outcome, RunArtifact};
+use tribunal_results::format;
+
+use super::parts::{self, Figure, numbers, words};
+use crate::chart;
 
 /// Heat map, table per variant, signatures.
 pub(super) fn section(artifact: &RunArtifact) -> Markup {

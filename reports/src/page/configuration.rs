@@ -1,10 +1,12 @@
 //! Effective configuration: value, default, origin; what somebody set comes first.
 
-use super::parts::{self, words};
-use crate::artifact::{RunArtifact, Setting, Warning};
-use maud::{Markup, html};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+
+use maud::{Markup, html};
+use tribunal_results::artifact::{RunArtifact, Setting, Warning};
+
+use super::parts::{self, words};
 
 /// Both tables, and the settings as a properties text.
 pub(super) fn section(artifact: &RunArtifact) -> Markup {

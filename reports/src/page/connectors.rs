@@ -1,10 +1,10 @@
 //! How far each connector had come, on the axis of a run's timeline.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::{CaptureTrack, Exhibit};
+use tribunal_results::format;
 
-use crate::artifact::{CaptureTrack, Exhibit};
 use crate::chart::{self, CAPTURE_LINES, Run};
-use crate::format;
 
 /// A panel for each connector.
 pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {

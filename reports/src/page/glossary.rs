@@ -1,8 +1,7 @@
 //! The glossary at the end of the page.
 
 use maud::{Markup, html};
-
-use crate::glossary::WORDS;
+use tribunal_results::glossary::WORDS;
 
 /// The list.
 pub(super) fn section() -> Markup {

@@ -1,11 +1,12 @@
 //! Consumer groups: what rebalances cost in each variant, and the lanes of one run.
 
-use super::parts::{self, Figure, numbers, words};
-use crate::artifact::{GroupFigures, GroupTrack, RebalanceBand, RunArtifact, Variant};
-use crate::chart::{self, OWNER_LANES_MAX, Run};
-use crate::format;
-use crate::group_figures::{GROUP_FIGURES, GroupFigure};
 use maud::{Markup, html};
+use tribunal_results::artifact::{GroupFigures, GroupTrack, RebalanceBand, RunArtifact, Variant};
+use tribunal_results::format;
+use tribunal_results::group_figures::{GROUP_FIGURES, GroupFigure};
+
+use super::parts::{self, Figure, numbers, words};
+use crate::chart::{self, OWNER_LANES_MAX, Run};
 
 /// Variants in one table: more would not fit the page.
 const VARIANTS_MAX: usize = 4;

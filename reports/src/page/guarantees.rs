@@ -1,12 +1,14 @@
 //! The table of guarantees: one row each, the worst first. A few variants have a column each; of many, those with the same
 //! answer stand together.
 
+use std::collections::BTreeMap;
+
+use maud::{Markup, html};
+use tribunal_results::artifact::{Guarantee, GuaranteeVerdict, Outcome, RunArtifact, Variant};
+use tribunal_results::format;
+
 use super::parts::{self, words};
 use super::variants::VARIANTS_AS_ROWS_MIN;
-use crate::artifact::{Guarantee, GuaranteeVerdict, Outcome, RunArtifact, Variant};
-use crate::format;
-use maud::{Markup, html};
-use std::collections::BTreeMap;
 
 /// The table.
 pub(super) fn section(artifact: &RunArtifact) -> Markup {

@@ -1,9 +1,11 @@
 //! Latency: the whole distribution, its percentiles with their sample counts, inside and outside faults.
 
-use super::parts::{self, Figure, numbers, words};
-use crate::artifact::{Latency, Percentiles, RunArtifact, Variant};
-use crate::{chart, format};
 use maud::{Markup, html};
+use tribunal_results::artifact::{Latency, Percentiles, RunArtifact, Variant};
+use tribunal_results::format;
+
+use super::parts::{self, Figure, numbers, words};
+use crate::chart;
 
 /// A percentile that fewer samples than this lie above is luck.
 pub(crate) const SAMPLES_ABOVE_MIN: u64 = 10;

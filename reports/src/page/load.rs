@@ -1,13 +1,14 @@
 //! The page of a load test: what settings carry, and how long a write takes with them.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::Outcome;
+use tribunal_results::format;
+use tribunal_results::load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
+
 use super::latency::SAMPLES_ABOVE_MIN;
 use super::parts::{Column, numbers, words};
 use super::{document, favicon, parts};
-use crate::artifact::Outcome;
 use crate::chart::{LoadChart, Panel, line_swatch, load_charts};
-use crate::format;
-use crate::load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
-use maud::{Markup, html};
 
 /// The page of a load test. A pure function: the same figures give the same bytes.
 #[must_use]

@@ -1,9 +1,11 @@
 //! How acknowledged records were lost: ladder of the first one, offset grid, and the chains of the others.
 
-use super::parts::{self, Figure, numbers, words};
-use crate::artifact::{Exhibit, LossChain, OffsetGrid, Variant};
-use crate::{chart, format};
 use maud::{Markup, html};
+use tribunal_results::artifact::{Exhibit, LossChain, OffsetGrid, Variant};
+use tribunal_results::format;
+
+use super::parts::{self, Figure, numbers, words};
+use crate::chart;
 
 /// The losses of the run that is shown open.
 pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Markup {

@@ -1,10 +1,10 @@
 //! Kafka's metrics of one run, on the axis of its timeline.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::{Exhibit, MetricSeries};
+use tribunal_results::format;
 
-use crate::artifact::{Exhibit, MetricSeries};
 use crate::chart::{self, METRIC_LINES_MAX, Run};
-use crate::format;
 
 /// A closed part with a panel for each metric that was ever above zero.
 pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {

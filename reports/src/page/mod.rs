@@ -30,14 +30,14 @@ mod variants;
 mod verdict;
 
 pub use application::render_application;
-pub use load::render_load_test;
-pub use swarm::render_swarm;
-
-use crate::artifact::{Exhibit, Outcome, RunArtifact, Variant};
-use crate::embed;
-use crate::headline::{Headline, failed_run, headline};
 use base64::Engine as _;
+pub use load::render_load_test;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+pub use swarm::render_swarm;
+use tribunal_results::artifact::{Exhibit, Outcome, RunArtifact, Variant};
+use tribunal_results::headline::{Headline, failed_run, headline};
+
+use crate::embed;
 
 /// What the page may load: nothing. Styles and script are inside it.
 const POLICY: &str =

@@ -1,9 +1,10 @@
 //! Outages and recovery: how long each fault stopped the writers, step by step.
 
-use super::parts::{self, numbers, words};
-use crate::artifact::{Recovery, RunArtifact, Variant};
-use crate::format;
 use maud::{Markup, html};
+use tribunal_results::artifact::{Recovery, RunArtifact, Variant};
+use tribunal_results::format;
+
+use super::parts::{self, numbers, words};
 
 /// Recovery over all seeds, and the steps of the shown runs.
 pub(super) fn section(artifact: &RunArtifact) -> Markup {

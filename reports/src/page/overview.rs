@@ -1,13 +1,13 @@
 //! The first screen below the answer: variants by faults, their latency, and one run over time.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::{Exhibit, Percentiles, RunArtifact, Variant};
+use tribunal_results::fault_grid::FaultGrid;
+use tribunal_results::format;
 
 use super::alerts;
 use super::parts::{self, words};
-use crate::artifact::{Exhibit, Percentiles, RunArtifact, Variant};
 use crate::chart::{self, Run};
-use crate::fault_grid::FaultGrid;
-use crate::format;
 
 /// The grid is split after so many columns, of which the names of variants take two.
 const COLUMNS_MAX: usize = 8;

@@ -1,7 +1,7 @@
 //! Small pieces that every section uses.
 
-use crate::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 use maud::{Markup, html};
+use tribunal_results::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 
 /// Glyph and word of an outcome: never colour alone.
 pub(super) fn outcome(outcome: Outcome) -> Markup {

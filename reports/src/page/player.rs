@@ -3,10 +3,10 @@
 //! All steps of all variants are in the page. `player.js` only chooses which are visible.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::{BrokerState, Exhibit, Playback, PlaybackStep, ReplicaAtStep, RunArtifact};
+use tribunal_results::format;
 
 use super::parts;
-use crate::artifact::{BrokerState, Exhibit, Playback, PlaybackStep, ReplicaAtStep, RunArtifact};
-use crate::format;
 
 /// The runs of so many variants can be played.
 const RUNS_MAX: usize = 12;

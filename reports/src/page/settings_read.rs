@@ -1,9 +1,9 @@
 //! What was read from the user's settings files, and what was left out.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::RunArtifact;
 
 use super::parts::{self, words};
-use crate::artifact::RunArtifact;
 
 /// Characters of the settings that are named above the answer: about three lines.
 const SUMMARY_MAX: usize = 330;

@@ -1,10 +1,10 @@
 //! What would be lost with each site, on the axis of a run's timeline.
 
 use maud::{Markup, html};
+use tribunal_results::artifact::{Exhibit, ExposureTrack};
+use tribunal_results::format;
 
-use crate::artifact::{Exhibit, ExposureTrack};
 use crate::chart::{self, Run};
-use crate::format;
 
 /// A panel for each site with records of its own.
 pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {

@@ -1,9 +1,10 @@
 //! The scenario as the run read it, with what took effect in the margin.
 
-use super::parts::{self, numbers, words};
-use crate::artifact::{RunArtifact, SourceMark};
-use crate::format;
 use maud::{Markup, html};
+use tribunal_results::artifact::{RunArtifact, SourceMark};
+use tribunal_results::format;
+
+use super::parts::{self, numbers, words};
 
 /// The text, line by line, and how often the interesting things happened.
 pub(super) fn section(artifact: &RunArtifact) -> Markup {

@@ -1,9 +1,10 @@
 //! The story: what happened in the shown run, in numbered sentences.
 
-use super::parts;
-use crate::artifact::{Exhibit, Variant};
-use crate::format;
 use maud::{Markup, html};
+use tribunal_results::artifact::{Exhibit, Variant};
+use tribunal_results::format;
+
+use super::parts;
 
 /// The story of the run that is shown open.
 pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit, runs: &Markup) -> Markup {

@@ -1,11 +1,11 @@
 //! The page of `tribunal swarm`.
 
 use maud::{Markup, html};
+use tribunal_results::format;
+use tribunal_results::swarm::{Finding, Swarm};
 
 use super::parts::{class, command, numbers, table, words};
 use super::{document, favicon};
-use crate::format;
-use crate::swarm::{Finding, Swarm};
 
 fn finding(swarm: &Swarm, number: usize, finding: &Finding) -> Markup {
     let outcome = finding.verdict.outcome();

@@ -1,11 +1,12 @@
 //! The block of panels over one virtual time axis: faults, brokers, ISR, results, latency, groups, lag.
 
+use maud::{Markup, html};
+use tribunal_results::artifact::{BrokerState, Exhibit, IsrTrack, LagTrack, ReplicaRole, Variant};
+use tribunal_results::format;
+
 use super::parts::{self, Figure, numbers, words};
 use super::{groups, metrics};
-use crate::artifact::{BrokerState, Exhibit, IsrTrack, LagTrack, ReplicaRole, Variant};
 use crate::chart::{self, Run};
-use crate::format;
-use maud::{Markup, html};
 
 /// ISR panels on one page: the partitions that changed most come first in the artifact.
 const ISR_PANELS_MAX: usize = 8;
@@ -251,8 +252,9 @@ fn members(brokers: &[i32]) -> String {
 }
 
 fn outcomes(run: Run<'_>, exhibit: &Exhibit) -> Markup {
-    let sum =
-        |pick: fn(&crate::artifact::OutcomeWindow) -> u64| format::total(exhibit.outcomes.iter().map(pick));
+    let sum = |pick: fn(&tribunal_results::artifact::OutcomeWindow) -> u64| {
+        format::total(exhibit.outcomes.iter().map(pick))
+    };
     let (acked, failed, unknown) = (sum(|w| w.acked), sum(|w| w.failed), sum(|w| w.unknown));
     let longest = exhibit.outages.iter().map(|outage| outage.end_ns.saturating_sub(outage.start_ns)).max();
     let outage = match longest {

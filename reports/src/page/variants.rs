@@ -1,11 +1,12 @@
 //! Variants side by side: what each kept, and what it cost. The worst seed stands under outages, more percentiles under latency.
 
-use super::parts::{self, numbers, words};
-use crate::artifact::{Figures, RunArtifact, Variant};
-use crate::format;
-use crate::throughput::UNLIMITED_LATENCY;
-use crate::variant::end_to_end;
 use maud::{Markup, html};
+use tribunal_results::artifact::{Figures, RunArtifact, Variant};
+use tribunal_results::format;
+use tribunal_results::throughput::UNLIMITED_LATENCY;
+use tribunal_results::variant::end_to_end;
+
+use super::parts::{self, numbers, words};
 
 /// A time or a rate within a twentieth of the best is as good, and so is a time within a tenth of a millisecond.
 const NOISE_DIVISOR: u64 = 20;
@@ -127,7 +128,7 @@ const ROWS: &[Row] = &[
 ];
 
 /// A percentile of what no fault touched: with faults in it every variant has the latency of its outage. Absent without samples.
-fn percentile(figures: &Figures, pick: fn(&crate::artifact::Percentiles) -> u64) -> Option<u64> {
+fn percentile(figures: &Figures, pick: fn(&tribunal_results::artifact::Percentiles) -> u64) -> Option<u64> {
     (figures.latency.outside_faults.samples > 0).then(|| pick(&figures.latency.outside_faults))
 }
 

@@ -1,10 +1,11 @@
 //! The verdict bar, and what to do next.
 
-use super::parts::{self, numbers, words};
-use crate::artifact::{Exhibit, Expectation, ExpectationStatus, RunArtifact, Variant};
-use crate::format;
-use crate::headline::{Headline, failed_run, first_unmet};
 use maud::{Markup, html};
+use tribunal_results::artifact::{Exhibit, Expectation, ExpectationStatus, RunArtifact, Variant};
+use tribunal_results::format;
+use tribunal_results::headline::{Headline, failed_run, first_unmet};
+
+use super::parts::{self, numbers, words};
 
 /// Characters that fit in one line of the answer on a wide screen, in the bold and in the regular font.
 const BOLD_LINE: usize = 94;

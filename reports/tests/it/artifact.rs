@@ -1,8 +1,9 @@
 //! JSON in and out.
 
-use crate::sample;
-use tribunal_reports::artifact::{ArtifactError, RunArtifact};
 use tribunal_reports::{extract, render};
+use tribunal_results::artifact::{ArtifactError, RunArtifact};
+
+use crate::sample;
 
 #[test]
 fn json_gives_back_the_artifact_it_was_made_of() {

@@ -1,10 +1,12 @@
 //! Artifacts come from files: numbers that make no sense must not stop the page.
 
-use crate::sample;
-use serde_json::Value;
 use std::collections::BTreeSet;
-use tribunal_reports::artifact::RunArtifact;
+
+use serde_json::Value;
 use tribunal_reports::render;
+use tribunal_results::artifact::RunArtifact;
+
+use crate::sample;
 
 /// Names of all fields that hold a number.
 fn numeric_fields(value: &Value, names: &mut BTreeSet<String>) {

@@ -1,10 +1,10 @@
 //! The first sentences answer the question that was asked.
 
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     Affected, AxisValue, Costs, ExpectationStatus, GroupFigures, LongestOutage, Outcome, Percentiles,
     Refusal, RunArtifact, Slowed, Spread, TransactionFigures, Variant,
 };
-use tribunal_reports::{format, headline};
+use tribunal_results::{format, headline};
 
 use crate::sample;
 

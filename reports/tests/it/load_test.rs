@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_reports::render_load_test;
+use tribunal_results::{LoadCurve, LoadPoint, LoadTest};
+
 use crate::html::tags;
-use tribunal_reports::{LoadCurve, LoadPoint, LoadTest, render_load_test};
 
 fn sample() -> LoadTest {
     let point = |offered: u64, carried, write| LoadPoint {

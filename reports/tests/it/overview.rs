@@ -1,7 +1,8 @@
 //! The first screen, and what the page leaves out.
 
-use tribunal_reports::artifact::{FaultBand, FaultOutage, Outcome, RunArtifact};
-use tribunal_reports::{FaultGrid, render};
+use tribunal_reports::render;
+use tribunal_results::FaultGrid;
+use tribunal_results::artifact::{FaultBand, FaultOutage, Outcome, RunArtifact};
 
 use crate::sample;
 

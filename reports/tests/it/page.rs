@@ -1,10 +1,13 @@
 //! What every page must have.
 
+use std::collections::BTreeSet;
+
+use tribunal_reports::{extract, render, title};
+use tribunal_results::artifact::{IsrTrack, NotTested, Outage, Outcome, RunArtifact, Variant};
+use tribunal_results::{format, headline};
+
 use crate::html::{Tag, tags};
 use crate::sample;
-use std::collections::BTreeSet;
-use tribunal_reports::artifact::{IsrTrack, NotTested, Outage, Outcome, RunArtifact, Variant};
-use tribunal_reports::{extract, format, headline, render, title};
 
 fn pages() -> [(&'static str, RunArtifact); 4] {
     let mut bare = sample::artifact();

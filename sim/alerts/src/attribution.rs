@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use tribunal_reports::artifact::FindingKind;
+use tribunal_results::artifact::FindingKind;
 
 use crate::promtool::State;
 use crate::{Evaluation, Rules};

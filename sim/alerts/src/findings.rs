@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_reports::artifact::{AlertFinding, FindingKind, FiredAlert};
-use tribunal_reports::format;
+use tribunal_results::artifact::{AlertFinding, FindingKind, FiredAlert};
+use tribunal_results::format;
 
 use crate::attribution::Alert;
 use crate::promtool::State;

@@ -2,6 +2,8 @@
 //!
 //! [`Rules`] reads a rule file and adapts its selectors to our series. A run fills [`Scrapes`]. [`evaluate`] hands both to
 //! `promtool`, which is the only PromQL engine here. [`compare`] sets the alerts of several runs beside their [`Incident`]s.
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod attribution;
 mod findings;
@@ -11,16 +13,14 @@ mod rules;
 mod scrapes;
 mod status;
 
-use tribunal_reports::artifact::AlertTrial;
-
 pub use attribution::{CONSUMER_DELAY_MIN_NS, Incident, OUTAGE_MIN_NS, Run};
 pub use promtool::{Evaluation, check, evaluate};
 pub use rules::{RULES_MAX, Rules};
 pub use scrapes::Scrapes;
+use tribunal_results::artifact::AlertTrial;
 
 /// Why rules cannot be evaluated.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The rule file is not valid.
     #[error("{file}:{line}: {problem}")]

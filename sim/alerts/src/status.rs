@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_reports::artifact::{AlertRule, RuleStatus};
-use tribunal_reports::format;
+use tribunal_results::artifact::{AlertRule, RuleStatus};
+use tribunal_results::format;
 
 use crate::promtool::State;
 use crate::rules::Rule;

@@ -2,7 +2,7 @@
 
 use proptest::prelude::{ProptestConfig, proptest};
 use tribunal_engine::id::NodeId;
-use tribunal_reports::artifact::{AlertTrial, FindingKind, RuleStatus};
+use tribunal_results::artifact::{AlertTrial, FindingKind, RuleStatus};
 
 use crate::promtool::{State, states};
 use crate::{Evaluation, Incident, Rules, Run, Scrapes, compare, promql};

@@ -5,6 +5,8 @@
 //! settings of other sources too.
 //!
 //! Reports embed the files, so callers read the result of [`without_secrets`], which has the same settings on the same lines.
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod detect;
 mod form;
@@ -16,20 +18,16 @@ mod redact;
 mod unsupported;
 pub mod yaml;
 
+use detect::{BYTE_ORDER_MARK, Form};
 pub use detect::{decode, ignored_by_java};
-pub use form::connect;
-pub use form::librdkafka;
 pub use form::prefixed::translate;
-pub use form::streams;
+pub use form::{connect, librdkafka, streams};
+use reader::Reader;
 pub use reader::{Entry, Reading, Remark, RemarkKind};
 pub use redact::without_secrets;
+use tribunal_engine::config::Scope;
 pub use unsupported::{Unsupported, unsupported};
 pub use yaml::{YAML_BYTES_MAX, YAML_DEPTH_MAX};
-
-use tribunal_engine::config::Scope;
-
-use detect::{BYTE_ORDER_MARK, Form};
-use reader::Reader;
 
 /// A text with settings.
 #[derive(Clone, Copy, Debug)]

@@ -3,15 +3,15 @@
 use std::sync::atomic::AtomicBool;
 
 use tribunal_alerts::{Error, Rules, Run, Scrapes};
-use tribunal_reports::artifact::AlertTrial;
+use tribunal_results::artifact::AlertTrial;
+use tribunal_scenario::Scenario;
 
 use super::{Campaign, VariantResult, pool};
 use crate::judge::exhibit::incidents;
 use crate::judge::measure::measure;
-use crate::scenario::Scenario;
 
 /// Runs of each variant on which alerts are evaluated.
-pub(crate) const ALERT_RUNS_MAX: usize = 5;
+pub const ALERT_RUNS_MAX: usize = 5;
 
 /// The run that the report shows, those with the largest loss and the longest outage, and then the first ones.
 fn seeds(result: &VariantResult) -> Vec<u64> {
@@ -31,7 +31,7 @@ fn seeds(result: &VariantResult) -> Vec<u64> {
 }
 
 /// `None` if it was stopped.
-pub(crate) fn try_alerts(
+pub fn try_alerts(
     scenario: &Scenario,
     campaign: &Campaign,
     rules: &Rules,

@@ -7,10 +7,10 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tribunal_reports::artifact::Exhibit;
+use tribunal_results::artifact::Exhibit;
+use tribunal_scenario::seeds::SeedSet;
 
 use super::{Campaign, CampaignOptions, Rank, RunSummary, SeedResult, Totals, VariantResult};
-use crate::scenario::seeds::SeedSet;
 
 /// How much a run deserves to be shown, the smallest claim first: its rank, whether nothing was lost, and the place of its seed.
 pub(super) type Claim = (Rank, bool, usize);
@@ -83,7 +83,7 @@ impl Gathered {
     }
 
     /// The numbers of the runs that have ended.
-    pub(crate) fn runs(&self) -> impl Iterator<Item = usize> {
+    pub fn runs(&self) -> impl Iterator<Item = usize> {
         self.results.keys().copied()
     }
 

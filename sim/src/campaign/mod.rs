@@ -16,27 +16,26 @@ mod alerts;
 mod ended;
 mod pool;
 mod shard;
-pub(crate) mod shrink;
-pub(crate) mod swarm;
+pub mod shrink;
+pub mod swarm;
 mod totals;
 pub mod verdict;
 
 use std::sync::atomic::AtomicBool;
 
 pub use advice::advise;
-pub(crate) use alerts::{ALERT_RUNS_MAX, try_alerts};
+pub use alerts::{ALERT_RUNS_MAX, try_alerts};
 pub use ended::{End, Ended, Gathered};
-pub(crate) use pool::run as run_pending;
-pub(crate) use shard::Pending;
-pub use shard::Shard;
+pub use pool::run as run_pending;
+pub use shard::{Pending, Shard};
 pub(crate) use totals::RunFigures;
 pub use totals::{OutageFound, SeedCosts, Totals};
-use tribunal_reports::artifact::{Advice, Exhibit};
+use tribunal_results::artifact::{Advice, Exhibit};
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_scenario::{Plan, Scenario};
 
-use crate::judge::summary::{ClaimAnswer, FaultFired, Judged, Rank, RunSummary, Seen};
+use crate::judge::summary::{Rank, RunSummary};
 use crate::run::RunOutcome;
-use crate::scenario::seeds::SeedSet;
-use crate::scenario::{Plan, Scenario};
 
 /// What to run, and with how many threads.
 #[derive(Clone, PartialEq, Eq, Debug)]

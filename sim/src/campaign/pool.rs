@@ -13,11 +13,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use tribunal_scenario::Scenario;
+
 use super::ended::{Claim, claim};
 use super::{CampaignOptions, End, Ended, Pending, Progress, Rank, Runner, Totals};
 use crate::judge::{exhibit, summary};
 use crate::run::Interrupted;
-use crate::scenario::Scenario;
 
 struct Shared<'a> {
     scenario: &'a Scenario,
@@ -38,7 +39,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Does these runs of a campaign, and gives each to `take` when it ends.
-pub(crate) fn run(
+pub fn run(
     scenario: &Scenario,
     options: &CampaignOptions,
     runs: Pending<'_>,

@@ -61,31 +61,32 @@ impl Shard {
     }
 
     /// The number of its seeds.
-    pub(crate) fn seed_count(self, options: &CampaignOptions) -> usize {
+    pub fn seed_count(self, options: &CampaignOptions) -> usize {
         options.seeds.len().saturating_sub(self.number - 1).div_ceil(self.of)
     }
 
     /// The number of its runs.
-    pub(crate) fn run_count(self, options: &CampaignOptions) -> usize {
+    pub fn run_count(self, options: &CampaignOptions) -> usize {
         self.seed_count(options).saturating_mul(options.variants.len())
     }
 
     /// Among the shards of its campaign, the one to which a run belongs.
-    pub(crate) fn sibling_with(self, run: usize, options: &CampaignOptions) -> Option<Shard> {
+    pub fn sibling_with(self, run: usize, options: &CampaignOptions) -> Option<Shard> {
         let place = run.checked_div(options.variants.len()).filter(|place| *place < options.seeds.len())?;
         Some(Shard { number: place % self.of + 1, ..self })
     }
 }
 
 /// The runs that are still to do. There can be hundreds of millions, so their numbers are not stored.
-pub(crate) struct Pending<'a> {
-    pub(crate) count: usize,
+pub struct Pending<'a> {
+    /// The number of runs.
+    pub count: usize,
     pub(super) numbers: Box<dyn Iterator<Item = usize> + Send + 'a>,
 }
 
 impl<'a> Pending<'a> {
     /// The runs of a shard, except those that have ended.
-    pub(crate) fn of(shard: Shard, options: &CampaignOptions, ended: &[usize]) -> Pending<'a> {
+    pub fn of(shard: Shard, options: &CampaignOptions, ended: &[usize]) -> Pending<'a> {
         let is_own = |run: &usize| shard.sibling_with(*run, options) == Some(shard);
         let ended: BTreeSet<usize> = ended.iter().copied().filter(is_own).collect();
         Pending {

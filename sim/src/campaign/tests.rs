@@ -4,11 +4,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 
 use proptest::prelude::*;
+use tribunal_scenario::Guarantee;
 
 use super::*;
 use crate::report;
 use crate::sample::{finding, outcome, scenario, with_finding};
-use crate::scenario::Guarantee;
 
 /// Seed 3 of the variant acks=all breaks a promise.
 fn breaking(plan: &Plan, seed: u64) -> RunOutcome {
@@ -150,7 +150,7 @@ proptest! {
         }
         let merged = merged.campaign();
         prop_assert_eq!(&merged, &whole);
-        let bytes = |campaign: &Campaign| report::artifact(&scenario, &[], campaign).to_json();
+        let bytes = |campaign: &Campaign| report::artifact(&scenario, &[], campaign, "test").to_json();
         prop_assert_eq!(bytes(&merged), bytes(&whole));
     }
 }

@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_reports::artifact::{ConnectorFigures, SiteFigures};
-use tribunal_reports::heaped_up;
+use tribunal_results::artifact::{ConnectorFigures, SiteFigures};
+use tribunal_results::heaped_up;
+use tribunal_scenario::Plan;
 
 use super::RunSummary;
 use crate::evidence::traffic::RackTraffic;
@@ -15,7 +16,6 @@ use crate::judge::measure::{
     Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, StreamFigures, Throughput,
     TransactionCounts,
 };
-use crate::scenario::Plan;
 
 /// The longest outage, and where it was.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -79,7 +79,7 @@ impl SeedCosts {
 
 /// The figures of one run on which variants are ranked, besides violations and latency. [`Spreads`] defines them.
 ///
-/// [`Spreads`]: tribunal_reports::artifact::Spreads
+/// [`Spreads`]: tribunal_results::artifact::Spreads
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct RunFigures {
     pub(crate) failed_millionths: u64,

@@ -6,13 +6,13 @@ use std::time::Duration;
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::action::Action;
 
 use super::{FinishedRun, Pending};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::view::{PartitionView, Phase, holds};
-use crate::scenario::action::Action;
 
 /// How it stood with writes that still got through when the time to settle was over.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

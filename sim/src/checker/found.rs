@@ -1,7 +1,8 @@
 //! Collects the violations of one property.
 
+use tribunal_scenario::Guarantee;
+
 use super::{Case, Finding, Violation};
-use crate::scenario::Guarantee;
 
 /// The violations of one property so far.
 #[derive(Debug, Default)]

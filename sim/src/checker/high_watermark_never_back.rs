@@ -24,6 +24,7 @@ use tribunal_engine::event::{BatchId, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
 
 use super::found::Found;
 use super::{Checker, Finding, FinishedRun, Violation};
@@ -31,7 +32,6 @@ use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::view::{ClusterView, Happening, PartitionView, Rot, What, partition_of};
 use crate::ledger::Scope;
-use crate::scenario::Guarantee;
 
 /// What is remembered of a partition.
 #[derive(Clone, Copy, Debug)]

@@ -13,17 +13,15 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{BatchId, Event, QuorumRole};
-use tribunal_engine::id::NodeId;
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::Guarantee;
 
 use super::found::Found;
 use super::{Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::evidence::view::{ClusterView, Happening, What};
-use crate::ledger::Entry;
-use crate::ledger::Harm;
-use crate::scenario::Guarantee;
-use tribunal_engine::id::TopicPartition;
+use crate::ledger::{Entry, Harm};
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -12,13 +12,13 @@ use tribunal_capture_model::Kind as Differs;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::{Guarantee, Plan};
 use tribunal_stream_model::Kind;
 
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId};
 use crate::evidence::view::{ClusterView, Happening};
 use crate::ledger::Ledger;
-use crate::scenario::{Guarantee, Plan};
 
 mod backlog;
 pub mod connector;

@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::found::Found;
 use super::rule::record;
@@ -30,7 +31,6 @@ use super::trail::DeletedKeys;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::evidence::history::{History, ProducerInfo, RecordId, Send, TransactionEnd};
-use crate::scenario::{Guarantee, Plan};
 
 /// An acknowledged record that is not there at the end.
 #[derive(Clone, Copy, Debug)]

@@ -9,6 +9,9 @@
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::{Alteration, Altered};
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::found::Found;
 use super::rule::record;
@@ -16,9 +19,6 @@ use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::RecordId;
-use crate::scenario::action::Action;
-use crate::scenario::plan::{Alteration, Altered};
-use crate::scenario::{Guarantee, Plan};
 
 /// A further copy of a record.
 #[derive(Clone, PartialEq, Eq, Debug)]

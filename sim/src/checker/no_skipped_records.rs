@@ -19,6 +19,7 @@ use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
 
 use super::found::Found;
 use super::trail::was_cleaned_up;
@@ -27,7 +28,6 @@ use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Delivery, History, MemberLife, Read, Reader, RecordId, TransactionEnd};
 use crate::evidence::view::holds;
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

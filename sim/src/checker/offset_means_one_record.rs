@@ -17,6 +17,7 @@ use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
 
 use super::found::Found;
 use super::rule::record;
@@ -26,7 +27,6 @@ use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{History, RecordId};
 use crate::evidence::view::Acknowledgement;
 use crate::ledger::Harm;
-use crate::scenario::Guarantee;
 
 /// Who said that a record is at an offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -9,19 +9,18 @@
 //! producers or of different partitions: Kafka promises no order between them. Neighbours are compared, so that
 //! one displaced record counts once or twice and not once for each record it passed.
 
+use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::found::Found;
 use super::rule::record;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
-use crate::evidence::history::RecordId;
-use crate::evidence::history::Send;
-use crate::scenario::{Guarantee, Plan};
-use tribunal_engine::config::ProducerConfig;
-use tribunal_engine::message::Acks;
+use crate::evidence::history::{RecordId, Send};
 
 /// Two records of one producer in one partition that stand the wrong way round.
 #[derive(Clone, PartialEq, Eq, Debug)]

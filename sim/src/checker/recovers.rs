@@ -13,13 +13,16 @@
 //! follower, the run is undecided, too. So it is while the new replica of a reassignment copies.
 //! Sends that were only just made are no backlog: a group that works off its input may always have some.
 //!
-//! [`Plan::recovery_time`]: crate::scenario::Plan::recovery_time
+//! [`Plan::recovery_time`]: tribunal_scenario::Plan::recovery_time
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::variant::Flushes;
+use tribunal_scenario::Guarantee;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::{ConsumerPlan, RECORD_BYTES};
 
 use super::backlog::{Ending, Writes, settled, waiting_within_quota};
 use super::found::Found;
@@ -28,9 +31,6 @@ use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::view::{Phase, What};
 use crate::ledger::{Harm, Scope};
-use crate::scenario::Guarantee;
-use crate::scenario::action::Action;
-use crate::scenario::plan::{ConsumerPlan, RECORD_BYTES};
 
 /// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
 const SYNCS_TO_ROLL: i64 = 4;

@@ -25,13 +25,13 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{Record, RecordBatch, batches};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
 
 use super::found::Found;
 use super::{Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::view::{ClusterView, Cut, Happening, PartitionView, ReplicaView, What, holds};
-use crate::scenario::Guarantee;
 
 /// Up to where each pair (lower id first) is known to agree.
 type Agreed = BTreeMap<(NodeId, NodeId), Offset>;

@@ -13,6 +13,9 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Instant, Timestamp};
+use tribunal_scenario::action::Action;
+use tribunal_scenario::disk_fault::DiskFaultKind;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::{Checker, Excuse, Finding, FinishedRun, Known, Recovery, Violation};
 use crate::evidence::damage::{Damage, DamageKind};
@@ -22,9 +25,6 @@ use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, Rot, W
 use crate::judge::promise::{Verdict, judge};
 use crate::ledger::{Evidence, Ledger, Listener};
 use crate::run::RunOutcome;
-use crate::scenario::action::Action;
-use crate::scenario::disk_fault::DiskFaultKind;
-use crate::scenario::{self, Guarantee, Plan};
 
 /// A scenario with one producer table; `changes` replaces parts of the text.
 pub(crate) fn plan(changes: &[(&str, &str)]) -> Plan {
@@ -56,7 +56,7 @@ topics = ["orders"]
         assert!(text.contains(from), "the sample has no `{from}`");
         text = text.replace(from, to);
     }
-    let (mut scenario, _) = scenario::parse("sample.toml", &text)
+    let (mut scenario, _) = tribunal_scenario::parse("sample.toml", &text)
         .unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
     scenario.variants.remove(0)
 }

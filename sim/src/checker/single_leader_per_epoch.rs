@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_scenario::Guarantee;
 
 use super::found::Found;
 use super::{Checker, Finding, FinishedRun, Violation};
 use crate::evidence::view::{ClusterView, Happening, What};
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -6,8 +6,7 @@ use tribunal_engine::log::OWNER_FILE;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::storage::FileName;
 use tribunal_engine::time::Instant;
-
-use crate::scenario::file_loss::FileLossKind;
+use tribunal_scenario::file_loss::FileLossKind;
 
 /// A fault changed or removed bytes of a file.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::time::Instant;
-
-use crate::scenario::Plan;
-use crate::scenario::plan::{FaultPlan, Strike};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{FaultPlan, Strike};
 
 /// One time that a fault of the plan fired in this run, or the fact that it never did.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,7 +44,7 @@ impl FaultRecord {
 }
 
 /// Targets for a sentence: all of them, or the first of many and how many more there are.
-pub(crate) fn listed<'a>(targets: impl IntoIterator<Item = &'a str>) -> String {
+pub fn listed<'a>(targets: impl IntoIterator<Item = &'a str>) -> String {
     const ALL_UP_TO: usize = 10;
     const OF_MANY: usize = 3;
     let targets: Vec<&str> = targets.into_iter().collect();

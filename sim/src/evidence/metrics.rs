@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
-
-use crate::scenario::metric::KafkaMetric;
+use tribunal_scenario::metric::KafkaMetric;
 
 /// Who reports a metric.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

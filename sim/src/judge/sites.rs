@@ -1,11 +1,12 @@
 //! One verdict for each guarantee from those of all sites, and the site that a report shows.
 
+use tribunal_scenario::{Guarantee, Plan};
+
 use super::measure::Measured;
 use super::promise::{self, Verdict};
 use super::summary::{EXAMPLES_MAX, Judged, judged, rank};
 use crate::checker::mirror::lost_with_site;
 use crate::run::RunOutcome;
-use crate::scenario::{Guarantee, Plan};
 
 fn of_site(plan: &Plan, run: &RunOutcome) -> Vec<Judged> {
     promise::judge_all(plan, run).iter().map(|judgement| judged(plan, run, judgement)).collect()
@@ -70,7 +71,7 @@ pub(super) fn joined(plan: &Plan, run: &RunOutcome, measured: &Measured, first: 
                 first_at: None,
                 examples: vec![format!(
                     "{site} was lost with {} that no other site had",
-                    tribunal_reports::format::plural(*records, "acknowledged record")
+                    tribunal_results::format::plural(*records, "acknowledged record")
                 )],
                 luck: None,
                 follows_from: None,

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
 
 use super::state::State;
 use crate::evidence::view::PartitionView;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
 
 /// A state of the cluster. Several can hold at once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

@@ -6,6 +6,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::expr::{Expr, Facts, Quantity, Value};
+use tribunal_scenario::{Guarantee, Plan, Scenario};
 
 use crate::checker;
 use crate::evidence::history::DIED;
@@ -16,8 +18,6 @@ use crate::judge::promise::{self, Judgement, Verdict};
 use crate::judge::watchdog::{self, Alarm};
 use crate::judge::{sites, stored};
 use crate::run::RunOutcome;
-use crate::scenario::expr::{Expr, Facts, Quantity, Value};
-use crate::scenario::{Guarantee, Plan, Scenario};
 
 /// Examples kept of one guarantee in one run.
 pub(super) const EXAMPLES_MAX: usize = 3;

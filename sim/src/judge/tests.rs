@@ -4,16 +4,17 @@ use std::sync::atomic::AtomicBool;
 
 use proptest::prelude::*;
 use tribunal_engine::message::Acks;
-use tribunal_reports::artifact::{Outcome, RunArtifact};
-use tribunal_reports::{format, headline, render};
+use tribunal_reports::render;
+use tribunal_results::artifact::{Outcome, RunArtifact};
+use tribunal_results::{format, headline};
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::promise::{self, Verdict};
 use crate::campaign::{self, CampaignOptions};
 use crate::checker::group::sample::GroupSample;
 use crate::checker::sample::Sample;
 use crate::run::RunOutcome;
-use crate::scenario::seeds::SeedSet;
-use crate::scenario::{Guarantee, Plan};
 
 /// What becomes of one record.
 #[derive(Clone, Copy, Debug)]
@@ -81,7 +82,7 @@ fn artifact(plan: &Plan, run: &RunOutcome) -> RunArtifact {
     let runner = |_: &Plan, _| run.clone();
     let campaign = campaign::run(&scenario, &options, &runner, &|_| {}, &AtomicBool::new(false));
     assert_eq!(campaign.failures().next(), None);
-    crate::report::artifact(&scenario, &[], &campaign)
+    crate::report::artifact(&scenario, &[], &campaign, "test")
 }
 
 /// When the members of a group commit, and whether that allows records to be skipped.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::action::Action;
 
 use super::{Evidence, Ledger};
 use crate::evidence::fault::Sides;
-use crate::scenario::action::Action;
 
 /// How long a record may be on its way to a broker.
 pub(crate) const IN_TRANSIT: Duration = Duration::from_secs(1);

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::ProducerId;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::Writer;
 
 use super::Evidence;
 use super::entry::{Book, Harm, Scope};
@@ -12,7 +13,6 @@ use super::facts::Facts;
 use super::permit::admits_late_requests;
 use crate::evidence::history::{RecordId, Send, SendOutcome, Transaction, TransactionEnd};
 use crate::evidence::view::What;
-use crate::scenario::plan::Writer;
 
 pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
     let mut all = Vec::new();

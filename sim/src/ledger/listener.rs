@@ -6,6 +6,7 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
 
 use super::blame::Blame;
 use super::entry::{Book, EntryId, Scope};
@@ -17,7 +18,6 @@ use crate::evidence::damage::{Damage, DamageKind};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::History;
 use crate::evidence::view::{ClusterView, Happening, What, partition_of};
-use crate::scenario::Plan;
 
 /// A process that ends so soon after an error had no time to react to it.
 const AT_ONCE: Duration = Duration::from_millis(10);

@@ -26,16 +26,16 @@ use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_engine::variant::{EligibleLeaders, LastResort, TransactionProtocol};
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::file_loss::FileLossKind;
+use tribunal_scenario::plan::{Reached, Stops};
 
 use super::entry::{Entry, Harm, Scope};
 use super::facts::{Absence, Copy, Facts, Obstacle, Taking};
 use super::settings::{LogSettings, is_reassigned};
 use super::{Evidence, Ledger};
 use crate::evidence::damage::DamageKind;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
-use crate::scenario::file_loss::FileLossKind;
-use crate::scenario::plan::{Reached, Stops};
 
 /// The settings that permit some harm.
 #[derive(Clone, PartialEq, Eq, Debug)]

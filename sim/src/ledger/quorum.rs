@@ -8,6 +8,7 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::quorum::QUORUM_STATE;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use super::entry::{Book, Entry, EntryId, Harm, Lack, Scope};
 use super::facts::{Facts, Obstacle};
@@ -16,7 +17,6 @@ use super::places::Places;
 use super::true_log::TrueLog;
 use crate::evidence::damage::{Damage, DamageKind};
 use crate::evidence::view::What;
-use crate::scenario::Plan;
 
 /// So many elections while one broker waits for its registration are no ordinary failover.
 const MANY_ELECTIONS: usize = 10;

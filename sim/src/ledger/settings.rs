@@ -2,9 +2,8 @@
 
 use tribunal_engine::config::TopicConfig;
 use tribunal_engine::id::{TopicName, TopicPartition};
-
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
 
 /// The settings of one log, from the scenario and never from a broker.
 #[derive(Clone, Copy, Debug)]

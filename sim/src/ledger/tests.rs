@@ -8,13 +8,13 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_engine::variant::{EligibleLeaders, LastResort};
+use tribunal_scenario::Guarantee;
+use tribunal_scenario::file_loss::FileLossKind;
 
 use super::*;
 use crate::checker::sample::Sample;
 use crate::evidence::damage::{Damage, DamageKind};
 use crate::evidence::view::{PartitionView, What};
-use crate::scenario::Guarantee;
-use crate::scenario::file_loss::FileLossKind;
 
 const FLUSH: &str = "log.flush.interval.messages (default)";
 const CORRUPT: &str = "disk-corrupt (rare hardware)";
@@ -503,7 +503,7 @@ fn the_quorum_may_wait_at_a_corrupted_batch_of_its_leader() {
 fn a_node_that_cannot_read_its_metadata_files_misses_in_the_logs_that_it_has() {
     let after = |failures: usize, is_damaged: bool| {
         let mut sample = committed();
-        sample.plan.cluster.mode = crate::scenario::plan::Mode::Combined;
+        sample.plan.cluster.mode = tribunal_scenario::plan::Mode::Combined;
         sample.plan.cluster.controllers = 3;
         if is_damaged {
             sample.rots(3, "__cluster_metadata-0/quorum-state");

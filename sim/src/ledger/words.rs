@@ -4,12 +4,12 @@ use std::fmt;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::disk_fault::DiskFaultKind;
 
 use super::entry::{Entry, Harm, Lack, Scope};
 use super::permit::{Permit, Setting, Why};
 use crate::evidence::damage::DamageKind;
 use crate::evidence::fault::FaultRecord;
-use crate::scenario::disk_fault::DiskFaultKind;
 
 /// Follows the name of a fault if its moment permits the harm, and no setting.
 pub(crate) const TOO_SOON: &str = "before the ISR had fully recovered";

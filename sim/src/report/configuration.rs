@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_reports::artifact::{Setting as Shown, Warning};
+use tribunal_results::artifact::{Setting as Shown, Warning};
+use tribunal_scenario::plan::{Origin, Setting};
+use tribunal_scenario::{Diagnostic, Places, Scenario};
 
 use super::file_of;
 use crate::campaign::Campaign;
-use crate::scenario::plan::{Origin, Setting};
-use crate::scenario::{Diagnostic, Places, Scenario};
 
 /// Every setting in force: once if all variants agree on it, else once a variant.
 pub(super) fn settings(scenario: &Scenario, campaign: &Campaign) -> Vec<Shown> {

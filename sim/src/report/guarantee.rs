@@ -1,8 +1,7 @@
 //! Guarantees in words.
 
-use tribunal_reports::artifact::Guarantee as Worded;
-
-use crate::scenario::{Guarantee, Plan, Scenario};
+use tribunal_results::artifact::Guarantee as Worded;
+use tribunal_scenario::{Guarantee, Plan, Scenario};
 
 /// Every guarantee the scenario can be judged by, in the order of the report.
 pub(super) fn all(scenario: &Scenario) -> Vec<Worded> {

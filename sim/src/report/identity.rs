@@ -1,19 +1,12 @@
 //! Who ran, and how to run it again.
 
-use tribunal_reports::artifact::{ExpectationStatus, RunArtifact};
-use tribunal_reports::{failed_run, first_unmet};
+use tribunal_results::artifact::{ExpectationStatus, RunArtifact};
+use tribunal_results::{failed_run, first_unmet};
+use tribunal_scenario::Scenario;
+use tribunal_scenario::expect::Claim;
 
 use crate::campaign::Campaign;
 use crate::campaign::verdict::worst;
-use crate::scenario::Scenario;
-use crate::scenario::expect::Claim;
-
-/// Version of this binary and the build it is (`build.rs`), as it stands in every artifact: a replay is only promised for the
-/// same one.
-pub const ENGINE_VERSION: &str = match option_env!("TRIBUNAL_VERSION") {
-    Some(version) => version,
-    None => env!("CARGO_PKG_VERSION"),
-};
 
 /// FNV-1a: short, pinned for ever, and enough to tell runs apart in a folder.
 fn fnv(parts: &[&str]) -> u64 {
@@ -23,28 +16,23 @@ fn fnv(parts: &[&str]) -> u64 {
 
 /// Eight hexadecimal digits of scenario text, seeds, variants, network and binary.
 #[must_use]
-pub fn run_id(scenario: &Scenario, campaign: &Campaign) -> String {
+pub(super) fn run_id(scenario: &Scenario, campaign: &Campaign, version: &str) -> String {
     let seeds: Vec<String> = campaign.seeds.iter().map(u64::to_string).collect();
     let labels = campaign.variants.iter().map(|result| scenario.variants[result.variant].label.as_str());
     let labels: Vec<&str> = labels.collect();
-    let hash = fnv(&[
-        &scenario.source,
-        ENGINE_VERSION,
-        &seeds.join(","),
-        &labels.join(";"),
-        scenario.run.network.name(),
-    ]);
+    let hash =
+        fnv(&[&scenario.source, version, &seeds.join(","), &labels.join(";"), scenario.run.network.name()]);
     format!("{:08x}", (hash >> 32) ^ (hash & 0xffff_ffff))
 }
 
 /// The run that shows the first expectation that is not met; without one the [`leading_case`].
-pub(crate) fn first_failure(artifact: &RunArtifact) -> Option<(String, u64)> {
+pub fn first_failure(artifact: &RunArtifact) -> Option<(String, u64)> {
     failed_run(artifact).map(|case| (case.variant.clone(), case.seed)).or_else(|| leading_case(artifact))
 }
 
 /// What `tribunal shrink --of` is to be given for the [`first_failure`]; `None` if it fails because something does not happen, or if it is
 /// about a measure and has no faults to take away.
-pub(crate) fn to_shrink(artifact: &RunArtifact) -> Option<&str> {
+pub fn to_shrink(artifact: &RunArtifact) -> Option<&str> {
     let (expectation, violated) = first_unmet(artifact)?;
     match Claim::parse(&expectation.text) {
         Ok(Claim::Condition(_)) => artifact.has_faults().then_some(&expectation.text),
@@ -58,7 +46,7 @@ pub(crate) fn to_shrink(artifact: &RunArtifact) -> Option<&str> {
 /// variants with the worst outcome the first, and the seed it shows.
 #[must_use]
 pub fn leading_case(artifact: &RunArtifact) -> Option<(String, u64)> {
-    let outcome = |variant: &tribunal_reports::artifact::Variant| {
+    let outcome = |variant: &tribunal_results::artifact::Variant| {
         worst(variant.verdicts.iter().map(|verdict| verdict.outcome))
     };
     let overall = worst(artifact.variants.iter().map(outcome));

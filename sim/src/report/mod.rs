@@ -7,34 +7,38 @@
 mod configuration;
 mod guarantee;
 mod identity;
-pub(crate) mod swarm;
+pub mod swarm;
 mod variant;
 
 pub use guarantee::how_checked;
-pub use identity::{ENGINE_VERSION, leading_case, run_id};
-pub(crate) use identity::{first_failure, to_shrink};
-use tribunal_reports::artifact::{
+use identity::run_id;
+pub use identity::{first_failure, leading_case, to_shrink};
+use tribunal_results::artifact::{
     Campaign as Seeds, CampaignRow, Coverage, FORMAT, LossSignature, Outcome, RunArtifact, RunIdentity,
     Scenario as Source, SourceMark,
 };
+use tribunal_scenario::expect::Claim;
+use tribunal_scenario::{Diagnostic, Scenario};
 
 use crate::campaign::{Campaign, verdict};
-pub use crate::judge::exhibit::command;
-use crate::judge::exhibit::{exhibit, hash_text, quoted, replay_command};
+use crate::judge::exhibit::{hash_text, replay_command};
 use crate::judge::summary::Seen;
-use crate::scenario::expect::Claim;
-use crate::scenario::{Diagnostic, Scenario};
 
-/// The artifact of a campaign; `warnings` are the loader's.
+/// The artifact of a campaign; `warnings` are the loader's, and `version` names the build.
 #[must_use]
-pub fn artifact(scenario: &Scenario, warnings: &[Diagnostic], campaign: &Campaign) -> RunArtifact {
+pub fn artifact(
+    scenario: &Scenario,
+    warnings: &[Diagnostic],
+    campaign: &Campaign,
+    version: &str,
+) -> RunArtifact {
     let variants: Vec<_> =
         campaign.variants.iter().map(|result| variant::variant(scenario, result)).collect();
     let mut artifact = RunArtifact {
         format: FORMAT,
         run: RunIdentity {
-            id: run_id(scenario, campaign),
-            engine_version: ENGINE_VERSION.to_owned(),
+            id: run_id(scenario, campaign, version),
+            engine_version: version.to_owned(),
             protocol_variant: protocol(scenario, campaign),
             network: scenario.run.network.to_string(),
             reproduce: String::new(),

@@ -1,13 +1,12 @@
 //! The data of a swarm's page.
 
-use tribunal_reports::swarm::{FORMAT, Finding, Swarm, Verdict, Worlds};
+use tribunal_results::swarm::{FORMAT, Finding, Swarm, Verdict, Worlds};
+use tribunal_scenario::action;
 use tribunal_worlds::Own;
 
-use super::ENGINE_VERSION;
 use crate::campaign::shrink::Kind;
 use crate::campaign::swarm::{self, Fixed, Group, Tally};
 use crate::judge::situation::Situation;
-use crate::scenario::action;
 
 /// The verdict and the name of a finding.
 pub(crate) fn named(kind: &Kind) -> (Verdict, String) {
@@ -24,7 +23,7 @@ pub(crate) fn named(kind: &Kind) -> (Verdict, String) {
 }
 
 /// The same in one text: `broken no-duplicates`.
-pub(crate) fn in_words(kind: &Kind) -> String {
+pub fn in_words(kind: &Kind) -> String {
     let (verdict, name) = named(kind);
     format!("{} {name}", verdict.word())
 }
@@ -51,7 +50,13 @@ fn notes(own: &Own) -> Vec<String> {
 }
 
 /// A swarm from world `first` on, before its findings are shrunk. They are in the order of [`Tally::groups`].
-pub(crate) fn of(tally: &Tally, first: u64, (fixed, options): (&Fixed, &[String]), partial: bool) -> Swarm {
+pub fn of(
+    tally: &Tally,
+    first: u64,
+    (fixed, options): (&Fixed, &[String]),
+    partial: bool,
+    version: &str,
+) -> Swarm {
     let mut classes: Vec<(String, u64)> = tally.classes.clone().into_iter().collect();
     classes.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     let untested = tally.untested.iter().map(|(why, some)| (format!("not tested: {why}"), worlds(some)));
@@ -62,7 +67,7 @@ pub(crate) fn of(tally: &Tally, first: u64, (fixed, options): (&Fixed, &[String]
     };
     Swarm {
         format: FORMAT,
-        engine_version: ENGINE_VERSION.to_owned(),
+        engine_version: version.to_owned(),
         first,
         last: tally.last.unwrap_or(first),
         options: options.to_vec(),

@@ -2,13 +2,14 @@
 
 use std::sync::atomic::AtomicBool;
 
-use tribunal_reports::artifact::{BrokerState, Exhibit, ReplicaRole};
+use tribunal_results::artifact::{BrokerState, Exhibit, ReplicaRole};
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::*;
 use crate::campaign::{CampaignOptions, run};
+use crate::judge::exhibit::quoted;
 use crate::run::RunOutcome;
 use crate::sample::{finding, outcome, scenario, with_finding};
-use crate::scenario::{Guarantee, Plan};
 
 const S: u64 = 1_000_000_000;
 
@@ -21,7 +22,7 @@ fn exported(jobs: usize) -> RunArtifact {
     let scenario = scenario(r#"{ that = "happens truncated(orders/0) > 0" }"#);
     let options = CampaignOptions::of(&scenario, jobs);
     let campaign = run(&scenario, &options, &breaking, &|_| {}, &AtomicBool::new(false));
-    artifact(&scenario, &[], &campaign)
+    artifact(&scenario, &[], &campaign, "test")
 }
 
 fn shown() -> Exhibit {

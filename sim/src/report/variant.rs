@@ -2,20 +2,19 @@
 
 use std::time::Duration;
 
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LimitReached,
     LongestOutage, RecoveryTime, Refusal, Slowed, Spread, Spreads, StreamFigures, Throughput,
     TransactionFigures, Variant, WorstSeed,
 };
+use tribunal_scenario::limits::unlimited_max;
+use tribunal_scenario::plan::ProducerPlan;
+use tribunal_scenario::{Guarantee, Plan, Scenario};
 
-use crate::campaign::verdict;
-use crate::campaign::{OutageFound, RunFigures, Totals, VariantResult};
+use crate::campaign::{OutageFound, RunFigures, Totals, VariantResult, verdict};
 use crate::evidence::history::WAITED;
 use crate::judge::exhibit::{group_figures, percentiles};
 use crate::judge::measure::{self, Latencies, ProduceLatency};
-use crate::scenario::limits::unlimited_max;
-use crate::scenario::plan::ProducerPlan;
-use crate::scenario::{Guarantee, Plan, Scenario};
 
 pub(super) fn variant(scenario: &Scenario, result: &VariantResult) -> Variant {
     let plan = &scenario.variants[result.variant];
@@ -103,7 +102,7 @@ fn changes_nothing_in(scenario: &Scenario, axis: &str, is_same: fn(&Plan, &Plan)
     alike.next() == Some(true) && alike.all(|is_same| is_same)
 }
 
-fn sites(totals: &Totals) -> tribunal_reports::artifact::SiteFigures {
+fn sites(totals: &Totals) -> tribunal_results::artifact::SiteFigures {
     let mut sites = totals.sites.clone();
     sites
         .mirrors

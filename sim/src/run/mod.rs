@@ -19,10 +19,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 pub use outcome::RunOutcome;
 use tribunal_alerts::Scrapes;
+use tribunal_runtime::LineSink;
+use tribunal_scenario::Plan;
 
 use crate::evidence::fault::FaultRecord;
-use crate::runtime::LineSink;
-use crate::scenario::Plan;
 
 /// How to run.
 #[derive(Default)]
@@ -89,7 +89,7 @@ const KEPT_LOG_BYTES: u64 = 64 << 20;
 /// The same run with less memory, for a campaign. Of a large run, logs that are byte for byte the same on all their replicas are
 /// empty in [`RunOutcome::replica_logs`], and others begin with the last batch that they have in common: the checker looks there only for differences,
 /// and the pictures take the names of records from what was read, too.
-pub(crate) fn run_for_campaign(plan: &Plan, seed: u64) -> RunOutcome {
+pub fn run_for_campaign(plan: &Plan, seed: u64) -> RunOutcome {
     play(plan, seed, RunOptions::default(), KEPT_LOG_BYTES, None)
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use crate::checker::{Finding, FinishedRun, Known, Recovery};
 use crate::evidence::fault::FaultRecord;
@@ -14,7 +15,6 @@ use crate::evidence::metrics::Samples;
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{ClusterView, Phase};
 use crate::ledger::Ledger;
-use crate::scenario::Plan;
 
 /// A finished run.
 #[derive(Clone, Debug)]
@@ -98,7 +98,7 @@ impl RunOutcome {
 
     /// What the checker of a guarantee found.
     #[must_use]
-    pub fn finding(&self, guarantee: crate::scenario::Guarantee) -> Option<&Finding> {
+    pub fn finding(&self, guarantee: tribunal_scenario::Guarantee) -> Option<&Finding> {
         self.findings.iter().find(|finding| finding.guarantee == guarantee)
     }
 }

@@ -9,6 +9,7 @@ use tribunal_alerts::Scrapes;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
 
 use super::convergence::Convergence;
 use super::{FaultRecord, RunOptions, RunOutcome, streams};
@@ -19,7 +20,6 @@ use crate::ledger::Evidence;
 use crate::run::cluster::{Cluster, Recorder};
 use crate::run::fault::Schedule;
 use crate::run::workload::{self, Load, Progress};
-use crate::scenario::Plan;
 
 /// A cluster that is not ready by then never will be, unless recovery may take longer with its settings.
 const BOOT_MAX: Duration = Duration::from_secs(60);
@@ -412,8 +412,9 @@ fn pending(cluster: &Cluster) -> Vec<Pending> {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_scenario::parse;
+
     use super::*;
-    use crate::scenario::parse;
 
     /// A run that keeps all logs, and the same one that keeps as little as it can. Both find the same.
     fn whole_and_lean(text: &str) -> [RunOutcome; 2] {

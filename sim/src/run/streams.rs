@@ -3,13 +3,13 @@
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::StreamPlan;
 use tribunal_stream_model::Program;
 
 use super::cluster::Cluster;
 use super::workload::Load;
 use crate::evidence::view::GroupView;
-use crate::scenario::Plan;
-use crate::scenario::plan::StreamPlan;
 
 /// Whether an application that runs has not committed the ends of its inputs. An offset past an end is that of a lost record.
 pub(super) fn have_input(cluster: &Cluster, load: &Load, plan: &Plan) -> bool {

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use tribunal_scenario::{Guarantee, load};
 use tribunal_sim::judge::promise::{Verdict, judge};
 use tribunal_sim::run::{RunOptions, run};
-use tribunal_sim::scenario::{Guarantee, load};
 
 fn never_go_back(file: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/commits").join(file);

@@ -15,7 +15,7 @@ use tribunal_engine::message::{
 };
 use tribunal_engine::time::{Duration, Instant, Now};
 use tribunal_engine::wire::{self, RequestHeader};
-use tribunal_sim::runtime::{HostSettings, Latency, RuntimeSettings, Simulation};
+use tribunal_runtime::{HostSettings, Latency, RuntimeSettings, Simulation};
 
 const VERSION: i16 = 9;
 

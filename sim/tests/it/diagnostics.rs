@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use expect_test::expect_file;
-use tribunal_sim::scenario::{self, codes};
+use tribunal_scenario::codes;
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/diagnostics")
@@ -28,13 +28,14 @@ fn files() -> Vec<PathBuf> {
 /// What a user sees, with the file's name instead of its path.
 fn answer(path: &Path) -> String {
     let name = path.file_name().expect("a name").to_string_lossy().into_owned();
-    match scenario::load(path) {
+    match tribunal_scenario::load(path) {
         Err(mut diagnostics) => {
             diagnostics.file_name = name;
             diagnostics.render(false, 100)
         }
         Ok((scenario, problems)) => {
-            scenario::Diagnostics { file_name: name, source: scenario.source, problems }.render(false, 100)
+            tribunal_scenario::Diagnostics { file_name: name, source: scenario.source, problems }
+                .render(false, 100)
         }
     }
 }
@@ -65,7 +66,8 @@ fn every_scenario_of_the_library_loads_without_a_warning() {
     for entry in fs::read_dir(library).expect("the library") {
         let path = entry.expect("an entry").path();
         if path.extension().is_some_and(|extension| extension == "toml") {
-            let (_, warnings) = scenario::load(&path).unwrap_or_else(|problems| panic!("{problems}"));
+            let (_, warnings) =
+                tribunal_scenario::load(&path).unwrap_or_else(|problems| panic!("{problems}"));
             assert_eq!(warnings, [], "{}", path.display());
         }
     }

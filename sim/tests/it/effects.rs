@@ -15,14 +15,14 @@ use std::time::Duration;
 
 use tribunal_engine::event::Event;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{GuaranteeVerdict, Outcome, RunArtifact, Variant};
+use tribunal_results::artifact::{GuaranteeVerdict, Outcome, RunArtifact, Variant};
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_scenario::{Plan, parse};
 use tribunal_sim::campaign::{self, CampaignOptions};
 use tribunal_sim::evidence::history::Send;
 use tribunal_sim::evidence::view::What;
 use tribunal_sim::report;
 use tribunal_sim::run::{RunOptions, RunOutcome, run};
-use tribunal_sim::scenario::seeds::SeedSet;
-use tribunal_sim::scenario::{Plan, parse};
 
 /// Three replicas of one partition, and a producer.
 const ORDERS: &str = r#"
@@ -50,7 +50,7 @@ fn ran(parts: &[&str]) -> Ran {
         outcome
     };
     let campaign = campaign::run(&scenario, &options, &runner, &|_| {}, &AtomicBool::new(false));
-    let artifact = report::artifact(&scenario, &[], &campaign);
+    let artifact = report::artifact(&scenario, &[], &campaign, "test");
     let broken = artifact.variants[0].verdicts.iter().find(|verdict| verdict.outcome == Outcome::Broken);
     assert_eq!(broken.map(|verdict| &verdict.explanation), None);
     Ran { run: kept.into_inner().expect("a run"), artifact }

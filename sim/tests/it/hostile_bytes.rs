@@ -9,11 +9,11 @@ use tribunal_engine::driver::{Network, Platform};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::Endpoint;
 use tribunal_engine::time::Duration;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::{Plan, parse};
 use tribunal_sim::evidence::view::{ClusterView, What};
 use tribunal_sim::run::cluster::{Cluster, Recorder};
 use tribunal_sim::run::workload::{Load, create_topics, probe};
-use tribunal_sim::runtime::SimPlatform;
-use tribunal_sim::scenario::{Plan, parse};
 
 const SCENARIO: &str = r#"
 format = 1

@@ -19,20 +19,20 @@ mod varying_load;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     BrokerState, ExpectationStatus, GuaranteeVerdict, Outcome, RunArtifact, Variant,
 };
-use tribunal_reports::headline;
+use tribunal_results::headline;
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_scenario::{Diagnostic, Plan, Scenario, parse};
 use tribunal_sim::campaign::{self, Campaign, CampaignOptions};
 use tribunal_sim::report;
 use tribunal_sim::run::{RunOptions, RunOutcome, run};
-use tribunal_sim::scenario::seeds::SeedSet;
-use tribunal_sim::scenario::{Diagnostic, Plan, Scenario, parse};
 
 /// Runs a scenario of `judged/` with parts of its text replaced.
 fn judged(file: &str, changes: &[(&str, &str)], seeds: &[u64]) -> RunArtifact {
     let (scenario, warnings, campaign) = campaign_of(file, changes, seeds);
-    report::artifact(&scenario, &warnings, &campaign)
+    report::artifact(&scenario, &warnings, &campaign, "test")
 }
 
 /// The advice for its first seed.

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tribunal_engine::event::Event;
+use tribunal_scenario::{Guarantee, Plan, load};
 use tribunal_sim::evidence::view::What;
 use tribunal_sim::judge::promise::{Verdict, judge};
 use tribunal_sim::run::{RunOptions, RunOutcome, run};
-use tribunal_sim::scenario::{Guarantee, Plan, load};
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace").join("scenarios")

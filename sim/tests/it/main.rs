@@ -1,6 +1,5 @@
 //! Tests of the simulation, one binary.
 
-mod chance;
 mod commits;
 mod connections;
 mod diagnostics;

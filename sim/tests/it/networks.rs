@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use tribunal_reports::artifact::{RunArtifact, Variant};
+use tribunal_results::artifact::{RunArtifact, Variant};
+use tribunal_scenario::plan::{Network, TURMOIL_HOSTS_MAX};
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_scenario::{Plan, Scenario, load, parse};
 use tribunal_sim::campaign::{self, CampaignOptions};
 use tribunal_sim::report;
 use tribunal_sim::run::{RunOptions, run};
-use tribunal_sim::scenario::plan::{Network, TURMOIL_HOSTS_MAX};
-use tribunal_sim::scenario::seeds::SeedSet;
-use tribunal_sim::scenario::{Plan, Scenario, find, parse};
 
 fn scenario(text: &str) -> Scenario {
     let text = format!("format = 1\nname = \"network\"\n{text}");
@@ -28,13 +28,16 @@ fn artifact(scenario: &Scenario) -> RunArtifact {
         scenario,
         &[],
         &campaign::run(scenario, &options, &runner, &|_| {}, &AtomicBool::new(false)),
+        "test",
     )
 }
 
 #[test]
 fn five_scenarios_have_the_same_outcomes_on_both_networks_and_latencies_within_ten_percent() {
     for name in ["steady", "leader-crash", "controller-crash", "coordinator-crash", "late-commit"] {
-        let (mut scenario, _) = find(Path::new(name)).unwrap_or_else(|problems| panic!("{problems}"));
+        let (mut scenario, _) =
+            load(&Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../scenarios/{name}.toml")))
+                .unwrap_or_else(|problems| panic!("{problems}"));
         assert_eq!(scenario.run.network, Network::Turmoil, "{name}");
         let on_turmoil = artifact(&scenario);
         scenario.use_network(Network::Direct);

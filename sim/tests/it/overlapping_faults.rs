@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use tribunal_scenario::parse;
 use tribunal_sim::judge::measure::{Measured, measure};
 use tribunal_sim::run::{RunOptions, run};
-use tribunal_sim::scenario::parse;
 
 const ONE_PARTITION: &str = r#"partitions = 1, replication = 3, config = { "min.insync.replicas" = 2 }"#;
 const SIX_PARTITIONS: &str = r#"partitions = 6, replication = 3, config = { "min.insync.replicas" = 2 }"#;

@@ -7,16 +7,16 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::variant::{TransactionProtocol, Truncation};
-use tribunal_sim::scenario::action::{Action, Cut};
-use tribunal_sim::scenario::expect::Claim;
-use tribunal_sim::scenario::plan::{Change, Commit, Origin, Skew, Trigger};
-use tribunal_sim::scenario::seeds::SeedSet;
-use tribunal_sim::scenario::target::{Target, TargetExpr};
-use tribunal_sim::scenario::{self, Guarantee, Plan, Scenario};
+use tribunal_scenario::action::{Action, Cut};
+use tribunal_scenario::expect::Claim;
+use tribunal_scenario::plan::{Change, Commit, Origin, Skew, Trigger};
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_scenario::target::{Target, TargetExpr};
+use tribunal_scenario::{Guarantee, Plan, Scenario};
 
 fn leader_crash() -> Scenario {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/leader-crash.toml");
-    scenario::load(&path).unwrap_or_else(|problems| panic!("{problems}")).0
+    tribunal_scenario::load(&path).unwrap_or_else(|problems| panic!("{problems}")).0
 }
 
 /// A small good file with `extra` at its end.
@@ -25,7 +25,7 @@ fn with(extra: &str) -> Scenario {
         "format = 1\nname = \"t\"\n[run]\nduration = \"40s\"\n[topic.orders]\nreplication = 3\n\
          [producer.checkout]\ntopic = \"orders\"\nrate = \"50/s\"\n{extra}"
     );
-    scenario::parse("t.toml", &text).unwrap_or_else(|problems| panic!("{problems}")).0
+    tribunal_scenario::parse("t.toml", &text).unwrap_or_else(|problems| panic!("{problems}")).0
 }
 
 fn origin<'s>(scenario: &'s Scenario, variant: usize, table: &str, name: &str) -> &'s Origin {
@@ -173,28 +173,34 @@ fn the_example_of_the_readme_loads_without_a_warning() {
     let readme = include_str!("../../../docs/scenario-format.md");
     let (_, rest) = readme.split_once("```toml\n").expect("an example");
     let (example, _) = rest.split_once("```").expect("its end");
-    let (_, warnings) =
-        scenario::parse("scenario-format.md", example).unwrap_or_else(|problems| panic!("{problems}"));
+    let (_, warnings) = tribunal_scenario::parse("scenario-format.md", example)
+        .unwrap_or_else(|problems| panic!("{problems}"));
     assert_eq!(warnings, []);
 }
 
 #[test]
 fn a_file_with_windows_line_ends_reads_the_same() {
     let unix = leader_crash();
-    let windows = scenario::parse("w.toml", &unix.source.replace('\n', "\r\n")).expect("a good file").0;
+    let windows =
+        tribunal_scenario::parse("w.toml", &unix.source.replace('\n', "\r\n")).expect("a good file").0;
     assert_eq!(unix.variants, windows.variants);
 }
 
 #[test]
 fn a_hostile_file_is_answered() {
     let many_keys: String = (0..20_000).map(|key| format!("k{key} = 1\n")).collect();
-    let diagnostics = scenario::parse("many.toml", &many_keys).expect_err("unknown keys");
+    let diagnostics = tribunal_scenario::parse("many.toml", &many_keys).expect_err("unknown keys");
     assert!(diagnostics.errors() >= 20_000 && diagnostics.render(false, 100).contains("not shown"));
     let one_line =
         format!("config = {{ {} }}", (0..10_000).map(|key| format!("k{key} = 1, ")).collect::<String>());
-    assert!(!scenario::parse("line.toml", &one_line).expect_err("unknown keys").render(true, 100).is_empty());
-    assert!(scenario::parse("large.toml", &"#".repeat(scenario::FILE_MAX + 1)).is_err());
-    assert!(scenario::load(Path::new("no/such/file.toml")).is_err());
+    assert!(
+        !tribunal_scenario::parse("line.toml", &one_line)
+            .expect_err("unknown keys")
+            .render(true, 100)
+            .is_empty()
+    );
+    assert!(tribunal_scenario::parse("large.toml", &"#".repeat(tribunal_scenario::FILE_MAX + 1)).is_err());
+    assert!(tribunal_scenario::load(Path::new("no/such/file.toml")).is_err());
 }
 
 #[test]
@@ -209,7 +215,7 @@ fn a_broker_that_two_faults_add_is_missing_once() {
 
 fn from_diagnostics(name: &str) -> Scenario {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/diagnostics").join(name);
-    scenario::load(&path).unwrap_or_else(|problems| panic!("{problems}")).0
+    tribunal_scenario::load(&path).unwrap_or_else(|problems| panic!("{problems}")).0
 }
 
 #[test]
@@ -219,7 +225,7 @@ fn what_is_included_counts_and_config_wins_over_properties() {
     assert_eq!((plan.topics[0].partitions, plan.cluster.brokers), (2, 3));
     assert_eq!(plan.producers[0].properties.get("linger.ms").map(String::as_str), Some("7"));
     let Origin::File { line } = origin(&scenario, 0, "producer.shop", "linger.ms") else { panic!("given") };
-    assert_eq!(scenario::place(&scenario.source, *line), ("", 16));
+    assert_eq!(tribunal_scenario::place(&scenario.source, *line), ("", 16));
 }
 
 #[test]
@@ -228,10 +234,10 @@ fn a_value_of_another_file_remembers_that_file_and_its_line() {
                 [producer.shop]\nrate = \"9/s\"\nproperties-file = \"p.properties\"\n\
                 #:file lib/load.toml\n[topic.orders]\n[producer.shop]\ntopic = \"orders\"\nrate = \"5/s\"\n\
                 config = { \"batch.size\" = 7 }\n#:file p.properties\n# ours\nlinger.ms=3\nbatch.size=5\n";
-    let scenario = scenario::parse("t.toml", text).unwrap_or_else(|problems| panic!("{problems}")).0;
+    let scenario = tribunal_scenario::parse("t.toml", text).unwrap_or_else(|problems| panic!("{problems}")).0;
     assert_eq!(scenario.variants[0].producers[0].rate.records, 9);
     let place = |name| match origin(&scenario, 0, "producer.shop", name) {
-        Origin::File { line } => scenario::place(text, *line),
+        Origin::File { line } => tribunal_scenario::place(text, *line),
         other => panic!("{other:?}"),
     };
     assert_eq!((place("linger.ms"), place("batch.size")), (("p.properties", 2), ("lib/load.toml", 5)));
@@ -240,8 +246,9 @@ fn a_value_of_another_file_remembers_that_file_and_its_line() {
 #[test]
 fn the_source_of_a_scenario_reads_again_without_its_files() {
     let scenario = from_diagnostics("properties-without-effect.toml");
-    let again =
-        scenario::parse("report.html", &scenario.source).unwrap_or_else(|problems| panic!("{problems}")).0;
+    let again = tribunal_scenario::parse("report.html", &scenario.source)
+        .unwrap_or_else(|problems| panic!("{problems}"))
+        .0;
     assert_eq!((&again.variants, &again.source), (&scenario.variants, &scenario.source));
 }
 

@@ -1,17 +1,16 @@
 //! The loader against texts nobody wrote: it answers, whatever it is given.
 
 use proptest::prelude::*;
-use tribunal_sim::scenario::expr::{self, Comparison, Expr, MaxOf, Metric, Quantity, Term, Value, Window};
-use tribunal_sim::scenario::{self, Guarantee};
-
 use tribunal_engine::id::TopicPartition;
+use tribunal_scenario::expr::{Comparison, Expr, MaxOf, Metric, Quantity, Term, Value, Window};
+use tribunal_scenario::{Guarantee, expr};
 
 const EXAMPLE: &str = include_str!("../../../scenarios/leader-crash.toml");
 
 proptest! {
     #[test]
     fn no_text_makes_the_loader_panic(text in "\\PC{0,200}") {
-        if let Err(diagnostics) = scenario::parse("any.toml", &text) {
+        if let Err(diagnostics) = tribunal_scenario::parse("any.toml", &text) {
             prop_assert!(!diagnostics.render(false, 80).is_empty());
         }
     }
@@ -26,7 +25,7 @@ proptest! {
         let wanted = (start + length).min(EXAMPLE.len());
         let end = (start..=wanted).rev().find(|at| EXAMPLE.is_char_boundary(*at)).unwrap_or(start);
         let text = [&EXAMPLE[..start], &inserted, &EXAMPLE[end..]].concat();
-        if let Err(diagnostics) = scenario::parse("changed.toml", &text) {
+        if let Err(diagnostics) = tribunal_scenario::parse("changed.toml", &text) {
             prop_assert!(diagnostics.errors() > 0);
             prop_assert!(!diagnostics.render(false, 80).is_empty());
         }

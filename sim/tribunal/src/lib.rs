@@ -31,8 +31,10 @@
 //! Kafka cluster; [`streams`], stream processing with the semantics of Kafka Streams; [`connect`], a Connect worker
 //! for your own connectors; and [`simulation`], in which a protocol of your own runs on simulated machines.
 
+mod library;
 mod program;
 pub mod testing;
+mod version;
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
@@ -43,15 +45,16 @@ use std::{fs, io};
 pub use program::{ProgramError, ProgramTrial, trial_of_function, trial_of_topology};
 pub use tribunal_connect as connect;
 pub use tribunal_engine::client;
-pub use tribunal_reports::artifact::{ExpectationStatus, Figures, Outcome, RunArtifact};
-use tribunal_reports::{artifact, headline, render};
+use tribunal_reports::render;
+pub use tribunal_results::artifact::{ExpectationStatus, Figures, Outcome, RunArtifact};
+use tribunal_results::{artifact, headline};
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_scenario::{Diagnostic, Plan, Scenario};
+pub use tribunal_scenario::{Diagnostics, Guarantee};
 use tribunal_sim::campaign::verdict::{self, Exit};
 use tribunal_sim::campaign::{self, CampaignOptions};
 use tribunal_sim::report;
 use tribunal_sim::run::{self, RunOptions, RunOutcome};
-use tribunal_sim::scenario::seeds::SeedSet;
-use tribunal_sim::scenario::{self, Diagnostic, Plan, Scenario};
-pub use tribunal_sim::scenario::{Diagnostics, Guarantee};
 pub use tribunal_streams as streams;
 
 /// The deterministic runtime: hosts with simulated disks, clocks and a network between them, and what can break about
@@ -62,13 +65,18 @@ pub mod simulation {
     pub use tribunal_engine::rng::Rng;
     pub use tribunal_engine::storage::{Disk, DiskDone, DiskError, DiskFile, DiskOp, FileName};
     pub use tribunal_engine::time::{Instant, Now};
-    pub use tribunal_sim::runtime::*;
+    pub use tribunal_runtime::{
+        ClockSettings, CpuSettings, Direction, DiskFault, DiskFaultId, DiskScope, DiskSettings, FaultId,
+        FileStatus, HostBuffers, HostId, HostSettings, HostStatus, Latency, LineSink, LinkTraffic,
+        NetworkSettings, Paused, PowerLoss, RuntimeSettings, SimClock, SimDisk, SimHandle, SimListener,
+        SimNetwork, SimPlatform, SimSpawner, SimStream, Simulation, SlowLink, SocketBuffers, TraceKind, Wan,
+    };
 }
 
 /// Puts a scenario on trial: a file, or one that comes with tribunal, by its name.
 #[must_use]
 pub fn trial(scenario: impl AsRef<Path>) -> Trial {
-    Trial::new(scenario::find(scenario.as_ref()))
+    Trial::new(library::find(scenario.as_ref()))
 }
 
 /// A scenario, and with which seeds it runs.
@@ -83,7 +91,7 @@ impl Trial {
     /// Puts the scenario on trial that is written in `text`; `name` is what messages call it.
     #[must_use]
     pub fn of_text(name: &str, text: &str) -> Trial {
-        Trial::new(scenario::parse(name, text))
+        Trial::new(tribunal_scenario::parse(name, text))
     }
 
     fn new(scenario: Result<(Scenario, Vec<Diagnostic>), Diagnostics>) -> Trial {
@@ -143,7 +151,7 @@ impl Judged {
         let mut options = CampaignOptions::of(scenario, jobs);
         options.seeds = seeds.unwrap_or(options.seeds);
         let campaign = campaign::run(scenario, &options, runner, &|_| (), &AtomicBool::new(false));
-        let artifact = report::artifact(scenario, warnings, &campaign);
+        let artifact = report::artifact(scenario, warnings, &campaign, version::VERSION);
         let exit = verdict::exit(scenario, &campaign, &artifact.expectations);
         Judged { artifact, exit, is_of_program: false }
     }

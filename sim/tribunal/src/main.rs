@@ -1,5 +1,9 @@
 //! The command `tribunal`.
 
+mod cli;
+mod library;
+mod version;
+
 use std::process::ExitCode;
 
 /// A simulation allocates and frees small things all the time: this allocator takes a tenth off a run.
@@ -7,5 +11,5 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    tribunal_sim::cli::main()
+    cli::main()
 }

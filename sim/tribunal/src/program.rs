@@ -8,14 +8,14 @@ use std::sync::Arc;
 
 use tribunal_engine::client::Kafka;
 use tribunal_engine::id::TopicName;
-use tribunal_reports::artifact::{GuaranteeVerdict, RunArtifact, Variant};
+use tribunal_results::artifact::{GuaranteeVerdict, RunArtifact, Variant};
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::OwnProgram;
+use tribunal_scenario::seeds::SeedSet;
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::run::workload::Function;
 use tribunal_sim::run::{self, RunOptions};
-use tribunal_sim::runtime::SimPlatform;
-use tribunal_sim::scenario::plan::OwnProgram;
-use tribunal_sim::scenario::seeds::SeedSet;
-use tribunal_sim::scenario::{self, Plan};
 use tribunal_stream_model::{Program, Results, Topology};
 use tribunal_streams::{Builder, ProcessingGuarantee, RawRecord, ToField};
 
@@ -216,7 +216,7 @@ impl ProgramTrial {
         unusable.or(lacks_output).map_or(Ok(()), |why| Err(ProgramError::Unusable(why)))?;
         let own = OwnProgram { program: self.program, input: input.into(), outputs: self.outputs };
         let (mut scenario, warnings) =
-            scenario::parse_for("program.toml", &text, &own).map_err(ProgramError::Scenario)?;
+            tribunal_scenario::parse_for("program.toml", &text, &own).map_err(ProgramError::Scenario)?;
         let runner = |plan: &Plan, seed| match &self.function {
             Some(function) => run::run_function(plan, seed, function),
             None => run::run(plan, seed, RunOptions::default()),
@@ -353,7 +353,7 @@ pub(crate) fn explanation(artifact: &RunArtifact) -> String {
         } else if let Some(verdict) = open {
             let _ = writeln!(text, "the results could not be compared: {}", verdict.explanation);
         } else {
-            let _ = writeln!(text, "{}", tribunal_reports::headline(artifact).sentence);
+            let _ = writeln!(text, "{}", tribunal_results::headline(artifact).sentence);
         }
     }
     text

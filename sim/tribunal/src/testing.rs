@@ -14,9 +14,9 @@ pub use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tribunal_engine::client::block_on;
 use tribunal_serve::{ClusterPlan, ServerProperties};
-use tribunal_sim::served::Control;
 use tribunal_stage::http::{Call, Reply};
 use tribunal_stage::{Options, Stage, spawn};
+use tribunal_try::faults::Control;
 
 type Asked = (Call, mpsc::Sender<Reply>);
 

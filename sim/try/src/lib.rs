@@ -4,10 +4,13 @@
 //! Every `input` record has a number of its own. `evidence` follows each from its send to its commit, and to the outputs that
 //! contain its number. `matching` learns in a calm phase which outputs an input should have. `progress` decides when the application
 //! has stopped working, and `verdict` and `losses` judge the rest when its processes have ended.
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod application;
 mod clients;
 mod evidence;
+pub mod faults;
 mod input;
 mod losses;
 mod matching;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tribunal_reports::application::Fault;
-use tribunal_reports::format::plural;
+use tribunal_results::application::Fault;
+use tribunal_results::format::plural;
 
 use crate::evidence::{Record, Sink, Slot};
 use crate::report::nanos;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use tribunal_reports::application::Verdict;
-use tribunal_reports::format::{plural, time};
+use tribunal_results::application::Verdict;
+use tribunal_results::format::{plural, time};
 use tribunal_stage::State;
 
 use crate::application::{Application, End};

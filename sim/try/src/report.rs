@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use tribunal_reports::application::{Activity, ApplicationTrial, Lane, Progress};
-use tribunal_reports::format::{count, plural};
+use tribunal_results::application::{Activity, ApplicationTrial, Lane, Progress};
+use tribunal_results::format::{count, plural};
 
 use crate::evidence::{Record, Sink};
 use crate::verdict::Case;

@@ -11,8 +11,8 @@ use std::time::Duration;
 use tribunal_engine::client::{Consumer, NewTopic, Producer};
 use tribunal_engine::driver::real::{RealPlatform, seed};
 use tribunal_engine::id::TopicName;
-use tribunal_reports::application::{ApplicationTrial, Fault};
-use tribunal_reports::format::time;
+use tribunal_results::application::{ApplicationTrial, Fault};
+use tribunal_results::format::time;
 use tribunal_stage::{Hold, Stage, State, sleep, spawn, within};
 
 use crate::application::{Application, End, GRACE, VARIABLES};

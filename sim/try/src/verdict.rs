@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use tribunal_reports::application::{Check, Fault, Verdict};
-use tribunal_reports::format::{count, plural};
+use tribunal_results::application::{Check, Fault, Verdict};
+use tribunal_results::format::{count, plural};
 
 use crate::application::Life;
 use crate::evidence::{Evidence, Log, Sink};

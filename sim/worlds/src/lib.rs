@@ -2,6 +2,8 @@
 //!
 //! What must hold in a world follows from how it was drawn ([`Class`]), not from the engine's reading of its settings. So a setting
 //! that is misread cannot explain its own violation. Nothing here knows a single bug.
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 #[macro_use]
 mod draw;
@@ -18,14 +20,12 @@ mod scene;
 mod story;
 mod timing;
 
+pub use class::{Class, Weakness};
+use draw::{Draw, millis};
+pub use own::Own;
+use scene::Scene;
 use serde::{Deserialize, Serialize};
 use toml::Table;
-
-pub use class::{Class, Weakness};
-pub use own::Own;
-
-use draw::{Draw, millis};
-use scene::Scene;
 
 /// The highest number of a world. The number is also its seed, which must fit into a number of TOML and of JavaScript.
 pub const NUMBER_MAX: u64 = 999_999_999_999_999;

@@ -1,10 +1,11 @@
 //! One run in full: the leader crashes at 10.003 s and comes back at 22.003 s.
 
-use super::{MS, S, Shape, group, loss};
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     BrokerLane, BrokerState, Exhibit, FaultBand, IsrStep, IsrTrack, LagTrack, LagWindow, LatencyWindow,
     Outage, OutcomeWindow, Phase, Recovery, ReplicaRole, RoleInterval, StateInterval, StoryStep,
 };
+
+use super::{MS, S, Shape, group, loss};
 
 const CRASH: u64 = 10_003 * MS;
 const ELECTED: u64 = 16_410 * MS;

@@ -1,7 +1,8 @@
 //! One consumer group: three members share four partitions; one stands still and is replaced.
 
+use tribunal_results::artifact::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
+
 use super::{MS, S, Shape, percentiles};
-use tribunal_reports::artifact::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
 
 pub(crate) fn figures(shape: &Shape) -> GroupFigures {
     GroupFigures {

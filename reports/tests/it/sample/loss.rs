@@ -1,9 +1,10 @@
 //! The lost records of a run: chains and the offset grid.
 
-use super::{MS, Shape};
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind,
 };
+
+use super::{MS, Shape};
 
 const FIRST_LOST: u64 = 19_873;
 const PRODUCER: &str = "producer checkout/0";

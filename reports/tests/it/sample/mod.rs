@@ -8,7 +8,7 @@ mod loss;
 mod playback;
 mod tables;
 
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     Advice, AxisValue, Campaign, CampaignRow, Costs, Curve, CurvePoint, Expectation, ExpectationStatus,
     FORMAT, Figures, Latency, LongestOutage, LossSignature, Outcome, Percentiles, RecoveryTime, Refusal,
     RunArtifact, RunIdentity, Scenario, SourceMark, Variant, WorstSeed,
@@ -126,7 +126,7 @@ fn figures(shape: &Shape) -> Figures {
         unknown: SEEDS * 31,
         lost: shape.lost * 12,
         lost_by_fault: [("kill-leader".to_owned(), shape.lost * 12)].into(),
-        outage_by_fault: vec![tribunal_reports::artifact::FaultOutage {
+        outage_by_fault: vec![tribunal_results::artifact::FaultOutage {
             fault: "kill-leader".to_owned(),
             longest_ns: 7_200 * MS,
         }],

@@ -1,6 +1,6 @@
 //! The steps of the player, the metrics and the alerts of the sample.
 
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     AlertFinding, AlertRule, AlertTrial, BrokerState, FindingKind, MemberAtStep, MetricSeries, Metrics,
     Playback, PlaybackStep, RecordAtStep, ReplicaAtStep, RuleStatus,
 };

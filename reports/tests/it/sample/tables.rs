@@ -1,9 +1,10 @@
 //! Guarantees, verdicts, configuration: everything of the sample that is a table.
 
-use super::{MS, Shape};
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     Coverage, Guarantee, GuaranteeVerdict, NotTested, Outcome, Setting, Warning,
 };
+
+use super::{MS, Shape};
 
 /// Id, title, definition, how it is checked, other names.
 const GUARANTEES: [(&str, &str, &str, &str, &str); 5] = [

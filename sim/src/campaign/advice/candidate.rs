@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tribunal_engine::config::{Scope, key};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{Change, Commit, TightLimit};
 
 use super::problem::{IDEMPOTENT, Kind, LARGER_BATCHES, Problem, SMALLER_TRANSACTIONS};
 use crate::campaign::VariantResult;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
-use crate::scenario::Plan;
-use crate::scenario::plan::{Change, Commit, TightLimit};
 
 /// The share of its time, in percent, for which a member is planned to work.
 const BUSY_MAX: u64 = 90;

@@ -19,16 +19,16 @@ mod trial;
 use std::cell::RefCell;
 use std::sync::atomic::AtomicBool;
 
-use tribunal_reports::artifact::Advice;
-
-use super::{Campaign, Runner, VariantResult};
-use crate::judge::promise::{TOO_SOON, Verdict};
-use crate::judge::summary::RunSummary;
-use crate::scenario::{Guarantee, Plan, Scenario};
 use candidate::{candidates, larger_groups, named};
 use problem::{Case, Kind, PROBLEMS, Problem};
 use runs::Runs;
 use trial::Trial;
+use tribunal_results::artifact::Advice;
+use tribunal_scenario::{Guarantee, Plan, Scenario};
+
+use super::{Campaign, Runner, VariantResult};
+use crate::judge::promise::{TOO_SOON, Verdict};
+use crate::judge::summary::RunSummary;
 
 /// Seeds a change is tried on.
 const SEEDS_MAX: usize = 5;
@@ -179,11 +179,11 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use tribunal_engine::message::Acks;
+    use tribunal_scenario::plan::Change;
+    use tribunal_scenario::seeds::SeedSet;
 
     use super::*;
     use crate::sample::{finding, outcome, scenario, with_finding};
-    use crate::scenario::plan::Change;
-    use crate::scenario::seeds::SeedSet;
 
     /// Runs of the sample whose even seeds lose a record unless `cure` holds.
     fn advice(jobs: usize, cure: fn(&Plan) -> bool) -> Vec<Advice> {

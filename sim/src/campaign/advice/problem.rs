@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use tribunal_scenario::plan::{Change, Commit};
+use tribunal_scenario::{Guarantee, Plan};
+
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
-use crate::scenario::plan::{Change, Commit};
-use crate::scenario::{Guarantee, Plan};
 
 /// The share of sends, in percent, from which on it is a problem that they fail.
 const FAILED_MIN: u64 = 1;
@@ -18,7 +19,7 @@ const READ_WAIT_MIN: Duration = Duration::from_secs(20);
 
 /// Where the changes for a problem come from, and how their success is seen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     /// It happens or it does not.
     Happens,
     /// The setting that decided the longest outage is tried, too, and a much shorter outage is a success.
@@ -89,8 +90,8 @@ fn lost(case: &Case<'_>) -> bool {
         Some(Verdict::Broken) => true,
         Some(Verdict::Allowed { setting, .. }) => {
             // No setting keeps the last records of a site that is lost.
-            !tribunal_reports::are_of_retention(setting)
-                && !setting.contains(tribunal_reports::artifact::SiteLoss::ALLOWS)
+            !tribunal_results::are_of_retention(setting)
+                && !setting.contains(tribunal_results::artifact::SiteLoss::ALLOWS)
         }
         _ => false,
     }

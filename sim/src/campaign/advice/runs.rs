@@ -5,13 +5,14 @@ use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use tribunal_scenario::plan::{Change, Commit, ConsumerPlan};
+use tribunal_scenario::{Guarantee, Plan, Scenario};
+
 use super::problem::{Case, violated};
 use crate::campaign::{Runner, pool};
 use crate::judge::measure::ProduceLatency;
 use crate::judge::summary::{self, RunSummary};
 use crate::run::RunOutcome;
-use crate::scenario::plan::{Change, Commit, ConsumerPlan};
-use crate::scenario::{Guarantee, Plan, Scenario};
 
 /// Which run: a seed of a variant, with these changes.
 #[derive(Clone, PartialEq)]

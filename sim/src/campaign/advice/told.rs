@@ -1,15 +1,15 @@
 //! What a trial has shown, in words: what helped, at what price, and what it leaves open.
 
 use tribunal_engine::config::{ProducerConfig, Scope, key};
-use tribunal_reports::artifact::Advice;
-use tribunal_reports::format;
+use tribunal_results::artifact::Advice;
+use tribunal_results::format;
+use tribunal_scenario::plan::Change;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::problem::Kind;
 use super::trial::{Found, Trial, Tried};
 use crate::campaign::verdict;
 use crate::judge::promise::risks;
-use crate::scenario::plan::Change;
-use crate::scenario::{Guarantee, Plan};
 
 impl Trial<'_> {
     /// Nothing if nothing helped against what may be normal.
@@ -162,7 +162,7 @@ impl Trial<'_> {
                 .push_str(" Without enable.idempotence=true, a retry after a timeout can duplicate records.");
         }
         if sets("min.insync.replicas") && !self.is_a_variant(&settings) {
-            notes.push_str(&format!(" {}", tribunal_reports::ELIGIBLE_REPLICAS));
+            notes.push_str(&format!(" {}", tribunal_results::ELIGIBLE_REPLICAS));
         }
         if sets("retention.ms") || sets("retention.bytes") {
             notes.push_str(" Longer retention needs more disk space.");
@@ -172,7 +172,7 @@ impl Trial<'_> {
             | Change::Consumer(name, "10000")
             | Change::Broker(name, "10000") = change
             {
-                notes.extend(tribunal_reports::price_of_shorter(name).map(|risk| format!(" {risk}")));
+                notes.extend(tribunal_results::price_of_shorter(name).map(|risk| format!(" {risk}")));
             }
         }
         if self.problem.kind == Kind::Overload
@@ -181,7 +181,7 @@ impl Trial<'_> {
             notes.push_str(" Adding partitions to an existing topic changes which partition a key maps to.");
         }
         let (late, acked) = after.late;
-        if tribunal_reports::heaped_up(late, acked) {
+        if tribunal_results::heaped_up(late, acked) {
             notes.push_str(&format!(
                 " With this change, {} of the records were still waiting for an acknowledgement when the \
                  load ended: try a longer load before you rely on it.",
@@ -245,7 +245,7 @@ impl Trial<'_> {
             (true, false) => "Effect on produce latency",
             (false, _) => "Side effect",
         };
-        tribunal_reports::price_of(latency, (after.outage, before.outage))
+        tribunal_results::price_of(latency, (after.outage, before.outage))
             .map_or_else(String::new, |price| format!(" {what}: {price}."))
     }
 }

@@ -3,13 +3,14 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use tribunal_scenario::plan::Change;
+use tribunal_scenario::{Guarantee, Plan};
+
 use super::candidate::Candidate;
 use super::problem::{Case, Kind, MOVES_ITS_LIMIT, Problem};
 use super::runs::{Run, Runs, Setup};
 use crate::judge::measure::ProduceLatency;
 use crate::judge::promise::Verdict;
-use crate::scenario::plan::Change;
-use crate::scenario::{Guarantee, Plan};
 
 /// What came of the same seeds with some settings changed; of only the first seeds, if the change has failed in them.
 pub(super) struct Tried {
@@ -37,7 +38,7 @@ impl Tried {
     /// Whether a group is too slow for what is written.
     pub(super) fn is_behind(&self) -> bool {
         let (unread, written) = self.unread;
-        tribunal_reports::heaped_up(unread, written)
+        tribunal_results::heaped_up(unread, written)
     }
 }
 
@@ -65,7 +66,7 @@ pub(super) struct Found {
     pub(super) before: Tried,
     pub(super) helped: Option<(Vec<usize>, Tried)>,
     /// Changes that help alone, too.
-    pub(super) others: Vec<usize>,
+    pub others: Vec<usize>,
     /// The first changes that ended the problem and lost records instead, and how many.
     pub(super) at_a_loss: Option<(Vec<usize>, u64)>,
     /// How many changes and sets of changes were tried.
@@ -165,7 +166,7 @@ impl Trial<'_> {
     }
 
     fn is_much_shorter(&self, before: &Tried, after: &Tried) -> Option<bool> {
-        Some(tribunal_reports::much_longer(self.wait(before)?, self.wait(after)?))
+        Some(tribunal_results::much_longer(self.wait(before)?, self.wait(after)?))
     }
 
     fn is_solved(&self, before: &Tried, after: &Tried, changes: &[usize]) -> bool {

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::draft::Draft;
+use tribunal_scenario::plan::Origin;
+use tribunal_scenario::{Plan, Scenario, codes};
 
 use super::firings::Firing;
 use super::symptom::{Kind, Symptom};
-use crate::scenario::draft::Draft;
-use crate::scenario::plan::Origin;
-use crate::scenario::{self, Plan, Scenario, codes};
 
 /// A scenario of one variant, and a run of it that has the symptom.
 pub(super) struct Case {
@@ -28,7 +28,7 @@ impl Case {
     /// Before it has run; `None` if the scenario is wrong.
     pub(super) fn read(draft: Draft) -> Option<Case> {
         let text = draft.to_string();
-        let (scenario, warnings) = scenario::parse("smaller.toml", &text).ok()?;
+        let (scenario, warnings) = tribunal_scenario::parse("smaller.toml", &text).ok()?;
         let warnings = warnings.iter().map(|warning| warning.code).collect();
         Some(Case { draft, text, scenario, warnings, seed: 0, firings: Vec::new() })
     }
@@ -84,7 +84,7 @@ impl Case {
 
 /// How large a case is.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Size {
+pub struct Size {
     /// How often a fault struck.
     pub(crate) faults: usize,
     pub(crate) brokers: u16,
@@ -105,6 +105,6 @@ impl fmt::Display for Size {
             (self.settings as u64, "setting"),
         ];
         let counts = counts.map(|(count, what)| format::plural(count, what));
-        write!(formatter, "{}, {} of load", counts.join(", "), scenario::units::show(self.load))
+        write!(formatter, "{}, {} of load", counts.join(", "), tribunal_scenario::units::show(self.load))
     }
 }

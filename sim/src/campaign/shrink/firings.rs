@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use toml::{Table, Value};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::draft::Draft;
+use tribunal_scenario::plan::{FaultPlan, Trigger};
 
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
-use crate::scenario::draft::Draft;
-use crate::scenario::plan::{FaultPlan, Trigger};
 
 /// The keys that say when a fault fires, and which of its strikes it is.
 const OF_TRIGGER: [&str; 9] = ["at", "when", "after", "every", "from", "until", "times", "chance", "pick"];

@@ -17,63 +17,71 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use case::Case;
-pub(crate) use case::Size;
+pub use case::Size;
 use firings::Firing;
 use search::Search;
-pub(crate) use symptom::{Kind, PANIC, Symptom};
+pub use symptom::{Kind, PANIC, Symptom};
 use toml::{Table, Value};
+use tribunal_scenario::draft::Draft;
+use tribunal_scenario::expect::Claim;
+use tribunal_scenario::{Guarantee, Scenario};
 
 use super::{Runner, pool};
 use crate::judge::summary;
-use crate::scenario::draft::Draft;
-use crate::scenario::expect::Claim;
-use crate::scenario::{Guarantee, Scenario};
 
 /// So many seeds a step gets: one until nothing more goes away, then more. Most steps work at once or never.
 const SEEDS_OF_A_STEP: [usize; 3] = [1, 4, 12];
 /// The result is run with the seeds from 1 to this, to see how much it rests on luck.
-pub(crate) const SEEDS_AT_THE_END: u64 = 20;
+pub const SEEDS_AT_THE_END: u64 = 20;
 /// The result has at most so many seeds.
 const SEEDS_WRITTEN: usize = 5;
 
 /// Does the runs.
-pub(crate) struct Shrinker<'a> {
-    pub(crate) runner: &'a Runner<'a>,
+pub struct Shrinker<'a> {
+    /// Runs one plan with one seed.
+    pub runner: &'a Runner<'a>,
     /// Runs at the same time.
-    pub(crate) jobs: usize,
+    pub jobs: usize,
     /// No more steps are tried after so many runs.
-    pub(crate) runs_max: usize,
+    pub runs_max: usize,
     /// Is told of each smaller case, and of the runs so far.
-    pub(crate) progress: &'a (dyn Fn(&Size, usize) + Sync),
-    pub(crate) stop: &'a AtomicBool,
+    pub progress: &'a (dyn Fn(&Size, usize) + Sync),
+    /// Ends the search early.
+    pub stop: &'a AtomicBool,
 }
 
 /// A run in which something goes wrong.
-pub(crate) struct Found {
-    pub(crate) seed: u64,
-    pub(crate) symptom: Symptom,
+pub struct Found {
+    /// Its seed.
+    pub seed: u64,
+    /// The failure to keep.
+    pub symptom: Symptom,
     /// What else goes wrong in it.
-    pub(crate) others: Vec<Symptom>,
+    pub others: Vec<Symptom>,
     firings: Vec<Firing>,
 }
 
 /// The smallest case that was found.
-pub(crate) struct Shrunk {
+pub struct Shrunk {
     /// Its scenario. The symptom shows in each of its seeds.
-    pub(crate) text: String,
-    pub(crate) seed: u64,
-    pub(crate) before: Size,
-    pub(crate) after: Size,
-    pub(crate) runs: usize,
+    pub text: String,
+    /// A seed in which the symptom shows.
+    pub seed: u64,
+    /// The size of the original scenario.
+    pub before: Size,
+    /// The size of this one.
+    pub after: Size,
+    /// The number of runs that the search took.
+    pub runs: usize,
     /// False if the runs were used up, or somebody stopped them.
-    pub(crate) is_finished: bool,
+    pub is_finished: bool,
     /// In how many of [`SEEDS_AT_THE_END`] seeds it shows; `None` if somebody stopped them.
-    pub(crate) shows_in: Option<usize>,
+    pub shows_in: Option<usize>,
 }
 
 impl Shrinker<'_> {
     /// The first of these seeds in which something goes wrong that is `wanted`, with the gravest such thing.
-    pub(crate) fn find(
+    pub fn find(
         &self,
         (scenario, variant): (&Scenario, usize),
         seeds: &[u64],
@@ -102,7 +110,7 @@ impl Shrinker<'_> {
     }
 
     /// Makes smaller what was found in this variant; `None` if the variant cannot be written as one file.
-    pub(crate) fn shrink(&self, (scenario, variant): (&Scenario, usize), found: &Found) -> Option<Shrunk> {
+    pub fn shrink(&self, (scenario, variant): (&Scenario, usize), found: &Found) -> Option<Shrunk> {
         let mut draft = Draft::of(scenario, variant, &scenario.name);
         let expected: Vec<String> = found.symptom.expectation().into_iter().collect();
         expect(&mut draft, &expected);
@@ -173,15 +181,16 @@ fn seeds(first: u64, others: &[u64]) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_scenario::Plan;
+    use tribunal_scenario::action::Action;
+
     use super::*;
-    use crate::scenario::action::Action;
-    use crate::scenario::{self, Plan};
 
     #[test]
     fn of_a_run_that_panics_the_fault_stays_that_it_needs() {
         let faults = "[fault.nap]\nat = \"2s\"\naction = \"pause\"\ntarget = \"broker 1\"\n";
         let text = crate::sample::scenario("").source + faults;
-        let (scenario, _) = scenario::parse("panics.toml", &text).expect("it is right");
+        let (scenario, _) = tribunal_scenario::parse("panics.toml", &text).expect("it is right");
         let runner = |plan: &Plan, seed: u64| {
             let pauses = plan.faults.iter().any(|fault| fault.strikes[0].action == Action::Pause);
             assert!(!pauses, "offset {seed} is wrong");

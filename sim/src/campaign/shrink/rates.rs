@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use toml::Value;
+use tribunal_scenario::draft::Draft;
+use tribunal_scenario::plan::{Pace, ProducerPlan};
+use tribunal_scenario::units;
 
 use super::firings::time;
-use crate::scenario::draft::Draft;
-use crate::scenario::plan::{Pace, ProducerPlan};
-use crate::scenario::units;
 
 /// With fewer records a second a log is no easier to read, and a fault has less to hit.
 const RATE_MIN: u64 = 10;
@@ -43,8 +43,10 @@ pub(super) fn end_load(draft: &mut Draft, end: Duration) {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_scenario::Scenario;
+
     use super::*;
-    use crate::scenario::{Scenario, planned};
+    use crate::sample::planned;
 
     const PEAK: &str = r#"[{ from = "0s", rate = "10/s" }, { from = "20s", rate = "8kB/s", ramp = "5s" }, { from = "40s", rate = "0/s" }]"#;
 

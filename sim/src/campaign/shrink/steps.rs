@@ -4,12 +4,12 @@ use std::ops::Range;
 use std::time::Duration;
 
 use toml::Value;
+use tribunal_scenario::draft::{Draft, Path};
+use tribunal_scenario::units;
 
 use super::case::Case;
 use super::firings::{self, Firing, time};
 use super::rates::{self, end_load};
-use crate::scenario::draft::{Draft, Path};
-use crate::scenario::units;
 
 const SECOND: Duration = Duration::from_secs(1);
 /// Keys whose number is the better the smaller it is.

@@ -4,35 +4,36 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use tribunal_scenario::expect::{Claim, Seeds};
+use tribunal_scenario::{Guarantee, Plan, Scenario};
 
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
 use crate::judge::watchdog::Watchdog;
-use crate::scenario::expect::{Claim, Seeds};
-use crate::scenario::{Guarantee, Plan, Scenario};
 
 /// The name of a run that a bug of ours ends.
-pub(crate) const PANIC: &str = "panic";
+pub const PANIC: &str = "panic";
 /// The expectation that no watchdog reports anything. Its bounds follow from the settings, so these may change while it is shrunk.
 const NOT_SLOW: &str = "slow == 0";
 
 /// One thing that goes wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Symptom {
+pub struct Symptom {
     pub(crate) kind: Kind,
     /// Whether the scenario fails because of it.
-    pub(crate) is_unexpected: bool,
+    pub is_unexpected: bool,
 }
 
 /// What it is. The graver kinds come first.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// A bug of ours ends the run with this message. It has no numbers: they differ from run to run.
     Panic(String),
     /// A promise is broken.
     Broken(Guarantee),
     /// A guarantee is violated, and settings allow it.
     Allowed {
+        /// Which guarantee.
         guarantee: Guarantee,
         /// As in `acks=1`. No other setting may be the reason instead.
         settings: BTreeSet<String>,
@@ -93,7 +94,7 @@ impl Symptom {
     }
 
     /// What people choose it by: the name of the guarantee, or the text of the expectation.
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         match &self.kind {
             Kind::Panic(_) => PANIC,
             Kind::Broken(guarantee) | Kind::Allowed { guarantee, .. } => guarantee.name(),

@@ -10,30 +10,29 @@ mod visit;
 
 use std::sync::atomic::AtomicBool;
 
+pub use tally::{Group, Tally, Worlds};
 use tribunal_engine::variant::ProtocolVariant;
+use tribunal_scenario::draft::Draft;
+use tribunal_scenario::{Diagnostic, Diagnostics, Scenario};
+pub use tribunal_worlds::Fixed;
 use tribunal_worlds::World;
-
-pub(crate) use tally::{Group, Tally, Worlds};
-pub(crate) use tribunal_worlds::Fixed;
-pub(crate) use visit::Visit;
+pub use visit::Visit;
 
 use super::pool;
 use super::shrink::{Kind, Shrinker, Shrunk};
-use crate::scenario::draft::Draft;
-use crate::scenario::{self, Diagnostic, Diagnostics, Scenario};
 
 /// The scenario file of a world.
-pub(crate) fn text_of(world: &World) -> String {
+pub fn text_of(world: &World) -> String {
     Draft::from(world.scenario.clone()).to_string()
 }
 
 /// A world is read like any other file, so it runs just as that file does.
-pub(crate) fn scenario_of(world: &World) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
-    scenario::parse("world.toml", &text_of(world))
+pub fn scenario_of(world: &World) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
+    tribunal_scenario::parse("world.toml", &text_of(world))
 }
 
 /// Visits these worlds, and gives each visit to `take` when it ends. An interrupted run gives none.
-pub(crate) fn visit_all(
+pub fn visit_all(
     fixed: &Fixed,
     jobs: usize,
     numbers: &mut (dyn Iterator<Item = u64> + Send),
@@ -43,7 +42,7 @@ pub(crate) fn visit_all(
 }
 
 /// A small scenario with what was found in a world; `None` if it was interrupted.
-pub(crate) fn shrink(shrinker: &Shrinker<'_>, fixed: &Fixed, number: u64, kind: &Kind) -> Option<Shrunk> {
+pub fn shrink(shrinker: &Shrinker<'_>, fixed: &Fixed, number: u64, kind: &Kind) -> Option<Shrunk> {
     let (scenario, _) = scenario_of(&World::draw(number, fixed)).ok()?;
     let mut found = shrinker.find((&scenario, 0), &[number], &|symptom| symptom.kind == *kind)?;
     // The small scenario has to fail, even if a setting allows the violation.
@@ -52,7 +51,7 @@ pub(crate) fn shrink(shrinker: &Shrinker<'_>, fixed: &Fixed, number: u64, kind: 
 }
 
 /// The values of `cluster.protocol` that inject a bug.
-pub(crate) fn known_bugs() -> impl Iterator<Item = &'static str> {
+pub fn known_bugs() -> impl Iterator<Item = &'static str> {
     let bugs = ProtocolVariant::NAMED.iter().filter(|(_, protocol, meaning)| {
         *protocol != ProtocolVariant::SAFE && !meaning.starts_with("not a bug")
     });
@@ -60,12 +59,7 @@ pub(crate) fn known_bugs() -> impl Iterator<Item = &'static str> {
 }
 
 /// The first of these worlds that has a finding with the bug and not without it, and that finding.
-pub(crate) fn first_to_find(
-    bug: &str,
-    numbers: &[u64],
-    jobs: usize,
-    stop: &AtomicBool,
-) -> Option<(u64, Kind)> {
+pub fn first_to_find(bug: &str, numbers: &[u64], jobs: usize, stop: &AtomicBool) -> Option<(u64, Kind)> {
     let visit = |number: u64, protocol: &str| {
         Visit::of(number, &Fixed { protocol: Some(protocol.to_owned()), own: None })
     };

@@ -14,7 +14,7 @@ const NAMED_MAX: usize = 10;
 
 /// Some worlds: how many, and the first of them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Worlds {
+pub struct Worlds {
     pub(crate) count: u64,
     pub(crate) first: BTreeSet<u64>,
 }
@@ -31,7 +31,7 @@ impl Worlds {
 
 /// The worlds whose gravest finding is the same. One cause often violates several guarantees.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Group {
+pub struct Group {
     pub(crate) worlds: Worlds,
     /// The one in which the fewest faults fired: their number, the world, and what happened in it.
     pub(crate) simplest: (u64, u64, String),
@@ -39,13 +39,15 @@ pub(crate) struct Group {
     pub(crate) also: BTreeSet<Kind>,
 }
 
+/// The sum of the worlds that have run.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Tally {
+pub struct Tally {
     pub(crate) worlds: u64,
     /// The highest number.
     pub(crate) last: Option<u64>,
     pub(crate) classes: BTreeMap<String, u64>,
-    pub(crate) groups: BTreeMap<Kind, Group>,
+    /// The worlds with a finding, by its kind.
+    pub groups: BTreeMap<Kind, Group>,
     /// By their reason.
     pub(crate) untested: BTreeMap<String, Worlds>,
     pub(crate) undecided: Worlds,
@@ -58,7 +60,8 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    pub(crate) fn add(&mut self, visit: Visit) {
+    /// Adds a world. The order does not matter.
+    pub fn add(&mut self, visit: Visit) {
         self.worlds += 1;
         self.last = self.last.max(Some(visit.world));
         *self.classes.entry(visit.class).or_default() += 1;
@@ -84,7 +87,7 @@ impl Tally {
     }
 
     /// A few worlds that test or decide nothing are expected among many, so they fail a swarm only if there are no others.
-    pub(crate) fn exit(&self) -> Exit {
+    pub fn exit(&self) -> Exit {
         let untested: u64 = self.untested.values().map(|worlds| worlds.count).sum();
         match self.groups.keys().next() {
             Some(Kind::Panic(_)) => Exit::Internal,

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_scenario::action;
+
 use super::*;
 use crate::campaign::verdict::Exit;
 use crate::judge::watchdog::Watchdog;
-use crate::scenario::action;
 
 fn with(protocol: &str) -> Fixed {
     Fixed { protocol: Some(protocol.to_owned()), own: None }

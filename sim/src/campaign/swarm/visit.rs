@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use tribunal_scenario::Severity;
 use tribunal_worlds::{Fixed, World};
 
 use crate::campaign::pool;
@@ -11,15 +12,15 @@ use crate::judge::promise::Verdict;
 use crate::judge::situation::{self, Situation};
 use crate::judge::summary;
 use crate::judge::summary::RunSummary;
-use crate::scenario::Severity;
 
 /// The result of one world.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Visit {
-    pub(crate) world: u64,
+pub struct Visit {
+    /// Its number.
+    pub world: u64,
     pub(super) class: String,
     /// Each with an example, the gravest first.
-    pub(crate) findings: Vec<(Kind, String)>,
+    pub findings: Vec<(Kind, String)>,
     /// Why the run did not test its world, if it did not.
     pub(super) untested: Option<String>,
     /// Whether a guarantee is undecided.
@@ -34,7 +35,7 @@ pub(crate) struct Visit {
 
 impl Visit {
     /// The hash of its events; `None` if it could not start, or has panicked.
-    pub(crate) fn trace_hash(&self) -> Option<u64> {
+    pub fn trace_hash(&self) -> Option<u64> {
         (self.trace_hash != 0).then_some(self.trace_hash)
     }
 

@@ -1,14 +1,14 @@
 //! Expectations that are conditions on the run, over the seeds: `happens E`, and `E`.
 
-use tribunal_reports::artifact::ExpectationStatus;
-use tribunal_reports::format;
+use tribunal_results::artifact::ExpectationStatus;
+use tribunal_results::format;
+use tribunal_scenario::expr::{Comparison, Expr, MaxOf, Metric, Quantity, Term, Value};
+use tribunal_scenario::units::percent;
 
 use super::expectation::Answer;
 use super::with;
 use crate::campaign::VariantResult;
 use crate::judge::summary::ClaimAnswer;
-use crate::scenario::expr::{Comparison, Expr, MaxOf, Metric, Quantity, Term, Value};
-use crate::scenario::units::percent;
 
 const NOT_SAMPLED: &str = "no client or broker reported that metric";
 

@@ -1,12 +1,12 @@
 //! Exit codes: what a script learns from a campaign.
 
-use tribunal_reports::artifact::{Expectation, ExpectationStatus, Outcome};
+use tribunal_results::artifact::{Expectation, ExpectationStatus, Outcome};
+use tribunal_scenario::{Guarantee, Scenario};
 
 use super::{outcome_of_run, silent_faults};
 use crate::campaign::Campaign;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
-use crate::scenario::{Guarantee, Scenario};
 
 /// Why the command ended, as a number. The numbers never change.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

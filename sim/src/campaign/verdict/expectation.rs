@@ -13,8 +13,11 @@
 //! An expectation is about each of its variants: the worst answer counts. A promise that broke and of which no
 //! expectation speaks is an expectation not met, too: Kafka's promises are expected without saying so.
 
-use tribunal_reports::artifact::{Expectation as Judgement, ExpectationStatus, FailedRun, Outcome};
-use tribunal_reports::format;
+use tribunal_results::artifact::{Expectation as Judgement, ExpectationStatus, FailedRun, Outcome};
+use tribunal_results::format;
+use tribunal_scenario::expect::{Claim, Expectation, Seeds};
+use tribunal_scenario::expr::Value;
+use tribunal_scenario::{Guarantee, Scenario};
 
 use super::condition::{conditional, happens};
 use super::untested::spoken_of;
@@ -22,9 +25,6 @@ use super::{guarantees, outcome_of, with};
 use crate::campaign::{Campaign, VariantResult};
 use crate::judge::exhibit::{hash_text, replay_command};
 use crate::judge::promise::Verdict;
-use crate::scenario::expect::{Claim, Expectation, Seeds};
-use crate::scenario::expr::Value;
-use crate::scenario::{Guarantee, Scenario};
 
 /// The answer of one variant.
 pub(super) struct Answer {

@@ -12,14 +12,14 @@ mod untested;
 
 pub use exit::{Exit, exit};
 pub use expectation::expectations;
-use tribunal_reports::artifact::{Affected, GuaranteeVerdict, Outcome};
-use tribunal_reports::format;
+use tribunal_results::artifact::{Affected, GuaranteeVerdict, Outcome};
+use tribunal_results::format;
+use tribunal_scenario::Guarantee;
 pub use untested::{not_tested, silent_faults};
 
 use crate::campaign::VariantResult;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::{Judged, RunSummary};
-use crate::scenario::Guarantee;
 
 /// Examples kept of one guarantee of one variant.
 const EXAMPLES_MAX: usize = 5;
@@ -150,7 +150,7 @@ fn explanation(outcome: Outcome, checked: u64, judged: &[(u64, &Judged)]) -> Str
 }
 
 /// ` with acks=1`, or nothing for the only variant of a scenario without a matrix.
-pub(crate) fn with(label: &str) -> String {
+pub fn with(label: &str) -> String {
     if label.is_empty() { String::new() } else { format!(" with {label}") }
 }
 

@@ -2,13 +2,13 @@
 
 use std::sync::atomic::AtomicBool;
 
-use tribunal_reports::artifact::{Expectation, ExpectationStatus, Outcome};
+use tribunal_results::artifact::{Expectation, ExpectationStatus, Outcome};
+use tribunal_scenario::{Plan, Scenario};
 
 use super::*;
 use crate::campaign::{Campaign, CampaignOptions, Runner, SeedResult, run};
 use crate::run::RunOutcome;
 use crate::sample::{finding, millis, outcome, scenario, with_finding};
-use crate::scenario::{Plan, Scenario};
 
 const CHECKED: Guarantee = Guarantee::SingleLeaderPerEpoch;
 

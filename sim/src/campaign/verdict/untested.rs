@@ -1,13 +1,13 @@
 //! What a campaign was meant to test and did not. A pass proves nothing about these.
 
-use tribunal_reports::artifact::{NotTested, Outcome};
-use tribunal_reports::format;
+use tribunal_results::artifact::{NotTested, Outcome};
+use tribunal_results::format;
+use tribunal_scenario::expect::Claim;
+use tribunal_scenario::plan::Trigger;
+use tribunal_scenario::{Guarantee, Scenario};
 
 use super::{guarantees, with};
 use crate::campaign::Campaign;
-use crate::scenario::expect::Claim;
-use crate::scenario::plan::Trigger;
-use crate::scenario::{Guarantee, Scenario};
 
 /// A fault that fired in no seed of a variant, or whose disks nobody used while it lasted.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,13 +2,13 @@
 
 use tribunal_capture_model::{Cause, Kind};
 use tribunal_engine::message::Acks;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ConnectorPlan;
 
 use super::Deviation;
 use crate::checker::rule::{Reach, Subject};
 use crate::checker::{Allowance, Case, Excuse, FinishedRun, Violation, no_duplicates};
 use crate::ledger::{Harm, Scope};
-use crate::scenario::Plan;
-use crate::scenario::plan::ConnectorPlan;
 
 const AT_LEAST_ONCE: &str = "exactly.once.source.support=disabled";
 

@@ -3,9 +3,9 @@
 use tribunal_capture_model::{Comparison, compare};
 use tribunal_connect::capture::SnapshotMode;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::plan::ConnectorPlan;
 
 use crate::checker::FinishedRun;
-use crate::scenario::plan::ConnectorPlan;
 
 /// What has removed records from the topics of a connector.
 #[derive(Clone, Copy)]

@@ -5,10 +5,10 @@ mod comparison;
 pub mod slot_moves_on;
 
 use tribunal_capture_model::{Cause, Comparison, Kind};
+use tribunal_scenario::plan::ConnectorPlan;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::{Allowance, Case, Checker, Finding, FinishedRun, Violation};
-use crate::scenario::plan::ConnectorPlan;
-use crate::scenario::{Guarantee, Plan};
 
 /// A topic of a connector differs from its table.
 #[derive(Clone, PartialEq, Eq, Debug)]

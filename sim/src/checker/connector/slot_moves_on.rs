@@ -1,9 +1,10 @@
 //! `slot-moves-on`: after the faults, the replication slot reaches the end of the log, so the database can free it.
 
+use tribunal_scenario::Guarantee;
+
 use crate::checker::found::Found;
 use crate::checker::rule::{Reach, Subject};
 use crate::checker::{Allowance, Case, Checker, Finding, FinishedRun, Violation};
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

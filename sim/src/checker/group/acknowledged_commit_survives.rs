@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
@@ -19,7 +20,6 @@ use super::Group;
 use crate::checker::Allowance;
 use crate::evidence::history::{CommitOutcome, Delivery, History, MemberLife, Ownership};
 use crate::ledger::Harm;
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

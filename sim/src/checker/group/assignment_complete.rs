@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
@@ -22,7 +23,6 @@ use super::{Group, SLACK, Stored};
 use crate::checker::Allowance;
 use crate::checker::rule::Subject;
 use crate::evidence::view::{Assigned, GroupView};
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

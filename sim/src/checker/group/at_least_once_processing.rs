@@ -20,6 +20,8 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::Commit;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
@@ -27,8 +29,6 @@ use super::Group;
 use super::succession::Succession;
 use crate::checker::Allowance;
 use crate::evidence::history::{MemberLife, Progress, RecordId, Send};
-use crate::scenario::plan::Commit;
-use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -10,7 +10,12 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::config::OffsetReset;
+use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
+use tribunal_scenario::plan::Commit as Commits;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
@@ -18,11 +23,7 @@ use super::Stored;
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Commit, CommitOutcome, PositionReset};
-use crate::evidence::view::What;
-use crate::evidence::view::{AcceptedCommit, GroupView};
-use crate::scenario::Guarantee;
-use crate::scenario::plan::Commit as Commits;
-use tribunal_engine::{config::OffsetReset, event::Event, time::Instant};
+use crate::evidence::view::{AcceptedCommit, GroupView, What};
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::Commit;
 
 use super::Group;
 use super::lag::Lag;
 use crate::evidence::history::{Progress, RecordId};
-use crate::scenario::plan::Commit;
 
 /// From one step of a group to the next, while there was something to read and a member's process ran.
 #[derive(Clone, Copy, Debug)]

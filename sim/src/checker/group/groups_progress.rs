@@ -24,6 +24,8 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::plan::Commit;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
@@ -33,8 +35,6 @@ use super::hindrance::{calm, outlived, reason};
 use super::lag::Lag;
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
-use crate::scenario::plan::Commit;
-use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -3,6 +3,8 @@
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::{Commit, ConsumerPlan};
 
 use super::Group;
 use super::absence::Absence;
@@ -10,8 +12,6 @@ use super::standstill::Reason;
 use crate::checker::FinishedRun;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{CommitOutcome, MemberLife, Transaction, TransactionEnd};
-use crate::scenario::action::Action;
-use crate::scenario::plan::{Commit, ConsumerPlan};
 
 /// Why a group stood still; `None` if that is in order.
 pub(super) fn reason(

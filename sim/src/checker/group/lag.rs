@@ -16,13 +16,13 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::Commit;
 
 use super::Group;
 use super::hidden::{self, Hidden};
 use super::succession::Succession;
 use crate::evidence::history::Reader;
 use crate::evidence::view::{ClusterView, PartitionView};
-use crate::scenario::plan::Commit;
 
 /// The lag of a consumer over time.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -8,14 +8,13 @@ use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::plan::Commit;
 
-use crate::checker::Excuse;
 use crate::checker::group::Group;
 use crate::checker::group::ownership::{Interval, intervals};
-use crate::checker::{FinishedRun, Violation};
+use crate::checker::{Excuse, FinishedRun, Violation};
 use crate::evidence::history::Delivery;
 use crate::evidence::view::What;
-use crate::scenario::plan::Commit;
 
 impl FinishedRun<'_> {
     /// Excuses that a partition has several owners: all but the newest are static members that were late.
@@ -120,9 +119,10 @@ fn longest_batch(group: &Group<'_>, owner: &Interval<'_>, (from, until): (Instan
 
 #[cfg(test)]
 mod tests {
+    use tribunal_scenario::Guarantee;
+    use tribunal_scenario::plan::Commit;
+
     use crate::checker::group::sample::GroupSample;
-    use crate::scenario::Guarantee;
-    use crate::scenario::plan::Commit;
 
     const ALLOWED: &str = "group.instance.id=till, max.poll.interval.ms=3000";
     const CLASSIC: &str = "\"heartbeat.interval.ms\" = 300";

@@ -37,6 +37,8 @@ use std::rc::Rc;
 use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ConsumerPlan;
 
 use self::absence::{Absence, absences};
 use self::by_partition::Indexes;
@@ -45,8 +47,6 @@ use super::FinishedRun;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{History, MemberLife};
 use crate::evidence::view::{ClusterView, GroupView, Phase};
-use crate::scenario::Plan;
-use crate::scenario::plan::ConsumerPlan;
 
 /// Something that the coordinator of a group had taken, and that no longer holds.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -64,7 +64,7 @@ const JOIN_GROUP_TIMEOUT_LAPSE: Duration = Duration::from_secs(5);
 
 /// A group with everything known of it.
 #[derive(Clone, Debug)]
-pub(crate) struct Group<'a> {
+pub struct Group<'a> {
     /// Its id.
     pub(crate) id: &'a str,
     /// The table of the scenario.

@@ -10,13 +10,13 @@
 //! who wait for its answer: they ask again when their request times out.
 
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Guarantee;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::absence::{Absence, while_log_is_hindered};
 use crate::checker::Allowance;
 use crate::evidence::view::{ClusterView, GroupView};
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

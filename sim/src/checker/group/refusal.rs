@@ -4,11 +4,11 @@ use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::event::Event;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::ConsumerPlan;
 
 use crate::checker::{Excuse, FinishedRun};
 use crate::evidence::history::MemberLife;
 use crate::evidence::view::{GroupView, Happening, What};
-use crate::scenario::plan::ConsumerPlan;
 
 /// What allows the first refusal with this error; `None` if nothing does.
 pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCode) -> Option<Excuse> {
@@ -170,10 +170,10 @@ fn is_join(happening: &Happening) -> bool {
 mod tests {
 
     use tribunal_engine::time::Duration;
+    use tribunal_scenario::Guarantee;
 
     use super::super::sample::GroupSample;
     use super::*;
-    use crate::scenario::Guarantee;
 
     /// The only member, `a`, starts at 1 s, works, and is refused at 4 s.
     fn verdict(error: ErrorCode, before: impl FnOnce(&mut GroupSample)) -> String {

@@ -1,13 +1,12 @@
 //! Members of a group whose results the brokers refuse. Such a member ends and starts again, and each start begins a rebalance.
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::ConsumerPlan;
 
-use crate::checker::Excuse;
-use crate::checker::FinishedRun;
 use crate::checker::group::Group;
 use crate::checker::group::groups_progress::Reason;
+use crate::checker::{Excuse, FinishedRun};
 use crate::evidence::history::{OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, SendOutcome};
-use crate::scenario::plan::ConsumerPlan;
 
 impl FinishedRun<'_> {
     /// Excuses that a group does not come to rest: shortly before `until`, members ended because their writes were refused.

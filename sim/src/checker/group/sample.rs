@@ -2,9 +2,10 @@
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason, QuorumRole, RebalanceReason};
-use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
+use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::file_loss::FileLossKind;
 
 use crate::checker::sample::{Sample, plan};
 use crate::checker::{Checker, Finding};
@@ -13,8 +14,6 @@ use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
 use crate::evidence::view::{ClusterView, Happening, Leaderless, What};
-use crate::scenario::file_loss::FileLossKind;
-use tribunal_engine::id::TopicName;
 
 const GROUP: &str = "billing";
 

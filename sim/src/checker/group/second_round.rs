@@ -5,13 +5,12 @@
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::ConsumerPlan;
 
-use crate::checker::Excuse;
-use crate::checker::FinishedRun;
 use crate::checker::group::lag::Lag;
 use crate::checker::group::{Group, Stored};
+use crate::checker::{Excuse, FinishedRun};
 use crate::evidence::view::Assigned;
-use crate::scenario::plan::ConsumerPlan;
 
 impl FinishedRun<'_> {
     /// Excuses that an assignment stands which gives a partition to nobody.
@@ -77,8 +76,9 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
 #[cfg(test)]
 mod tests {
 
+    use tribunal_scenario::Guarantee;
+
     use crate::checker::group::sample::GroupSample;
-    use crate::scenario::Guarantee;
 
     const ALLOWED: &str = "group.instance.id=till, partition.assignment.strategy=CooperativeStickyAssignor";
     const COOPERATIVE: &str = "CooperativeStickyAssignor";

@@ -9,14 +9,15 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
+
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::ownership::{Interval, intervals};
 use super::{Group, Stored};
 use crate::checker::Allowance;
-use crate::scenario::Guarantee;
-use tribunal_engine::id::TopicPartition;
-use tribunal_engine::time::Instant;
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -2,10 +2,10 @@
 
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::time::Duration;
+use tribunal_scenario::plan::ConsumerPlan;
 
 use super::refusal;
 use crate::checker::{Excuse, FinishedRun};
-use crate::scenario::plan::ConsumerPlan;
 
 /// Why a group stood still.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,11 +5,11 @@ use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::Guarantee;
 
 use super::sample::GroupSample;
 use crate::evidence::view::What;
 use crate::judge::promise::{self, Verdict, judge};
-use crate::scenario::Guarantee;
 
 /// How long offsets are retained, in milliseconds.
 const RETENTION: u64 = 10_000;

@@ -6,13 +6,13 @@
 
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::{Commit, ConsumerPlan};
 
 use super::at_least_once_processing::Unprocessed;
 use crate::checker::rule::{Reach, Subject};
 use crate::checker::trail::was_cleaned_up;
 use crate::checker::{Allowance, Excuse, FinishedRun};
 use crate::evidence::history::{PositionReset, Send};
-use crate::scenario::plan::{Commit, ConsumerPlan};
 
 /// What allows it. Harm counts if it came by the time that the group passed the record, or by `not_before`.
 pub(in crate::checker) fn allowance(

@@ -10,12 +10,12 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::config::GroupProtocol;
+use tribunal_scenario::Guarantee;
 
 use super::super::found::Found;
 use super::super::{Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::evidence::view::{AcceptedCommit, GroupView};
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -4,19 +4,19 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_mirror_model::Absence;
+use tribunal_scenario::plan::{ConsumerPlan, MirrorPlan};
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::Mirror;
 use crate::checker::rule::{Reach, Subject};
 use crate::checker::{Excuse, FinishedRun};
 use crate::evidence::history::Start;
 use crate::ledger::{Harm, Scope};
-use crate::scenario::plan::{ConsumerPlan, MirrorPlan};
-use crate::scenario::{Guarantee, Plan};
 
 /// What allows that acknowledged records are lost with their site.
 pub(crate) fn lost_with_site(site: &str) -> Excuse {
     Excuse::new(
-        format!("{}{site}", tribunal_reports::artifact::SiteLoss::ALLOWS),
+        format!("{}{site}", tribunal_results::artifact::SiteLoss::ALLOWS),
         "A mirror copies a record only after it was acknowledged, so the last ones are lost with their site.",
     )
 }

@@ -8,16 +8,15 @@ pub(crate) mod reached;
 
 use std::collections::BTreeMap;
 
+pub(crate) use allowance::lost_with_site;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_mirror_model::Pair;
+use tribunal_scenario::plan::MirrorPlan;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::{Allowance, Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::evidence::history::MirrorHistory;
-use crate::scenario::plan::MirrorPlan;
-use crate::scenario::{Guarantee, Plan};
-
-pub(crate) use allowance::lost_with_site;
 
 /// One mirror, with the runs of both its sites.
 struct Mirror<'a, 'r> {

@@ -157,11 +157,11 @@ mod tests {
     use tribunal_engine::event::Event;
     use tribunal_engine::id::{NodeId, ProducerId};
     use tribunal_engine::message::Acks;
+    use tribunal_scenario::Guarantee;
 
     use super::*;
     use crate::checker::sample::{Sample, plan};
     use crate::evidence::history::{Transaction, TransactionEnd};
-    use crate::scenario::Guarantee;
 
     const EXPIRED: &str = "producer.id.expiration.ms=100";
 

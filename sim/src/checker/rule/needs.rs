@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_scenario::plan::{ConnectorPlan, ConsumerPlan, StreamPlan};
 
 use crate::checker::FinishedRun;
 use crate::ledger::Scope;
-use crate::scenario::plan::{ConnectorPlan, ConsumerPlan, StreamPlan};
 
 /// The logs and the state that the clients of a table depend on.
 #[derive(Clone, Debug, Default)]

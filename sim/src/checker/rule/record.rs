@@ -6,13 +6,13 @@ use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::Writer;
 
 use super::{Allowance, Excuse, Reach, Subject};
 use crate::checker::FinishedRun;
 use crate::evidence::history::Send;
 use crate::ledger::{Entry, Harm, Permit, Setting};
-use crate::scenario::Plan;
-use crate::scenario::plan::Writer;
 
 /// What allows that an acknowledged record is gone.
 pub(in crate::checker) fn gone(run: &FinishedRun<'_>, send: &Send) -> Option<Allowance> {

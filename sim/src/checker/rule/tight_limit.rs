@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_scenario::plan::{Reached, Stops, TightLimit};
+
 use super::Excuse;
 use crate::checker::FinishedRun;
 use crate::evidence::history::Send;
-use crate::scenario::plan::{Reached, Stops, TightLimit};
 
 impl FinishedRun<'_> {
     /// Excuses that the cluster gets nowhere, or the clients of a table.

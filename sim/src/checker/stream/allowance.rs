@@ -2,13 +2,13 @@
 
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::message::Acks;
+use tribunal_scenario::plan::StreamPlan;
 use tribunal_stream_model::{Cause, Kind};
 
 use super::Deviation;
 use crate::checker::rule::{Reach, Subject};
 use crate::checker::{Allowance, Case, Excuse, FinishedRun, Violation, no_duplicates};
 use crate::ledger::{Harm, Scope};
-use crate::scenario::plan::StreamPlan;
 
 pub(super) const AT_LEAST_ONCE: &str = "processing.guarantee=at_least_once";
 

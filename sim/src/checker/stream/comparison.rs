@@ -3,10 +3,10 @@
 use tribunal_engine::config::TimestampType;
 use tribunal_engine::id::TopicName;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::plan::StreamPlan;
 use tribunal_stream_model::{Comparison, Program, compare};
 
 use crate::checker::FinishedRun;
-use crate::scenario::plan::StreamPlan;
 
 impl<'a> FinishedRun<'a> {
     /// Each application, with what came of comparing its results.

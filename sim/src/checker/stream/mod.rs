@@ -11,12 +11,12 @@ pub mod state_equals_changelog;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::plan::StreamPlan;
+use tribunal_scenario::{Guarantee, Plan};
 use tribunal_stream_model::{Cause, Difference, Kind};
 
 use super::{Allowance, Case, Checker, Finding, FinishedRun, Violation};
 use crate::evidence::view::{ClusterView, Happening};
-use crate::scenario::plan::StreamPlan;
-use crate::scenario::{Guarantee, Plan};
 
 /// A result or a store of an application is not as it should be.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,9 +2,10 @@
 //!
 //! Source: KIP-328. That a closed window has a result at all is part of `results-equal-model`.
 
+use tribunal_scenario::plan::StreamPlan;
+use tribunal_scenario::{Guarantee, Plan};
+
 use super::super::{Allowance, Checker, Finding, FinishedRun, Violation};
-use crate::scenario::plan::StreamPlan;
-use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -5,10 +5,10 @@
 //! Why not stricter: nothing is promised about the order in which tasks write to one partition, or in which a task takes the
 //! records of several inputs. The model is given the order that the run had.
 
+use tribunal_scenario::{Guarantee, Plan};
 use tribunal_stream_model::Kind;
 
 use super::super::{Allowance, Checker, Finding, FinishedRun, Violation};
-use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -1,11 +1,11 @@
 //! `state-equals-changelog`: when the instances of a stream stop at the end, each store has what a new owner would restore.
 
+use tribunal_scenario::Guarantee;
 use tribunal_stream_model::{Kind, StateDifference, compare_states};
 
 use super::super::found::Found;
 use super::super::{Allowance, Case, Checker, Finding, FinishedRun, Violation};
 use super::Deviation;
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

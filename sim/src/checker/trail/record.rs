@@ -6,14 +6,13 @@ use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::Writer;
 
 use super::super::FinishedRun;
 use super::{FirstSeen, Given};
 use crate::evidence::history::{RecordId, Send, Transaction};
-use crate::evidence::view::Deletion;
-use crate::evidence::view::{Acknowledgement, Append, PartitionView, holds};
+use crate::evidence::view::{Acknowledgement, Append, Deletion, PartitionView, holds};
 use crate::ledger::{Entry, IN_TRANSIT, Place};
-use crate::scenario::plan::Writer;
 
 impl<'a> FinishedRun<'a> {
     /// The kind of client a producer is.

@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::plan::{Commit, ConsumerPlan};
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::super::found::Found;
 use super::super::group::Group;
@@ -22,8 +24,6 @@ use super::is_seen;
 use super::results::{may_be_hidden, results, why_unseen};
 use crate::checker::Allowance;
 use crate::evidence::history::{Progress, RecordId};
-use crate::scenario::plan::{Commit, ConsumerPlan};
-use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -1,6 +1,7 @@
 //! What allows that a record has no result, or several.
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::{Commit, ConsumerPlan};
 
 use super::exactly_once_processing::Miscounted;
 use crate::checker::group::at_least_once_processing::Unprocessed;
@@ -9,7 +10,6 @@ use crate::checker::no_duplicates::{self, Copy};
 use crate::checker::rule::{Reach, Subject, record};
 use crate::checker::{Allowance, Excuse, FinishedRun};
 use crate::evidence::history::{RecordId, Send, TransactionEnd};
-use crate::scenario::plan::{Commit, ConsumerPlan};
 
 pub(super) fn allowance(run: &FinishedRun<'_>, one: &Miscounted) -> Option<Allowance> {
     let table = run.plan.consumers.iter().find(|table| table.name == one.table)?;

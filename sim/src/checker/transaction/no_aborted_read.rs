@@ -16,13 +16,13 @@ use std::collections::BTreeSet;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::{Torn, counts};
 use crate::checker::Allowance;
 use crate::evidence::history::{RecordId, TransactionEnd};
-use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -7,16 +7,17 @@
 //! Why not stricter: Kafka promises it for the end, not for a moment: the partitions of a transaction are told one after the
 //! other. Records that were lost from the log are no matter of transactions if a setting allows their loss.
 
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
+use tribunal_scenario::Guarantee;
+
 use super::super::found::Found;
 use super::super::rule::record;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::{Torn, counts, written};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
-use crate::evidence::history::{Send, SendOutcome};
-use crate::evidence::history::{Transaction, TransactionEnd};
-use crate::scenario::Guarantee;
-use tribunal_engine::{id::TopicPartition, offset::Offset};
+use crate::evidence::history::{Send, SendOutcome, Transaction, TransactionEnd};
 
 /// The checker.
 #[derive(Debug, Default)]

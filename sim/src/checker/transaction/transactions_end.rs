@@ -5,14 +5,14 @@
 //! again. An open transaction holds up all readers of committed records, and compaction. By then no coordinator has one left
 //! that it has not ended, or its producer could never begin another.
 
+use tribunal_engine::offset::Offset;
+use tribunal_scenario::Guarantee;
+
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
-use crate::checker::Allowance;
-use crate::checker::Recovery;
 use crate::checker::rule::record::writers_of;
 use crate::checker::rule::{Reach, Subject};
-use crate::scenario::Guarantee;
-use tribunal_engine::offset::Offset;
+use crate::checker::{Allowance, Recovery};
 
 /// The checker.
 #[derive(Debug, Default)]

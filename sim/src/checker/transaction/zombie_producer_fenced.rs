@@ -9,13 +9,13 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::id::ProducerId;
+use tribunal_scenario::Guarantee;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Transaction, TransactionEnd};
-use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]

@@ -5,7 +5,6 @@ use tribunal_engine::time::Duration;
 
 /// One connector.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct ConnectorHistory {
     /// What the database committed, and what the connector sent.
     pub journal: Journal,

@@ -2,9 +2,9 @@
 
 use bytes::Bytes;
 use tribunal_engine::client::Headers;
+use tribunal_scenario::plan::{HEADER_HEAD_BYTES, TOMBSTONE_HEADER};
 
 use super::{History, RECORD_ID_BYTES, RecordId, Send};
-use crate::scenario::plan::{HEADER_HEAD_BYTES, TOMBSTONE_HEADER};
 
 impl RecordId {
     /// The id that a record with this value and these headers carries; `None` if it is not one of ours.

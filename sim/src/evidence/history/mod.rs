@@ -18,21 +18,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use bytes::Bytes;
-use tribunal_engine::client::{ConsumedRecord, Headers};
-use tribunal_engine::epoch::LeaderEpoch;
-use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
-use tribunal_engine::message::Acks;
-use tribunal_engine::offset::Offset;
-use tribunal_engine::time::{Instant, Timestamp};
-
-use crate::scenario::plan::{Plan, RECORD_BYTES, Writer};
-
 pub use connector::ConnectorHistory;
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
 pub use mirror::{AcrossSites, MirrorHistory, Start};
 pub use progress::Progress;
 pub use stream::StreamHistory;
 pub use transaction::{CommittedRead, Transaction, TransactionEnd};
+use tribunal_engine::client::{ConsumedRecord, Headers};
+use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::message::Acks;
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::{Instant, Timestamp};
+use tribunal_scenario::plan::{Plan, RECORD_BYTES, Writer};
 pub(crate) use unseen::UNDELIVERED;
 pub use value::RECORD_ID_BYTES;
 
@@ -80,7 +78,7 @@ fn is_key(key: Option<u64>, bytes: Option<&[u8]>) -> bool {
 pub const WAITED: &str = "not sent within delivery.timeout.ms: earlier records waited";
 
 /// Why nobody knows the end of a send whose client's process ended first.
-pub const DIED: &str = tribunal_reports::artifact::Refusal::DIED;
+pub const DIED: &str = tribunal_results::artifact::Refusal::DIED;
 
 /// Why a producer refuses a record; the value of the setting follows.
 pub(crate) const OVER_REQUEST_SIZE: &str = "larger than max.request.size";

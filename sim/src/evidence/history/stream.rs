@@ -5,7 +5,6 @@ use tribunal_stream_model::{FinalRead, Journal};
 
 /// One application in one run.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct StreamHistory {
     /// What its instances did.
     pub journal: Journal,

@@ -2,9 +2,9 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 use tribunal_engine::rng::Rng;
+use tribunal_scenario::plan::{VALUE_MAGIC, id_in_value};
 
 use super::RecordId;
-use crate::scenario::plan::{VALUE_MAGIC, id_in_value};
 
 /// Bytes of a value that identify it; values are at least so long.
 pub const RECORD_ID_BYTES: usize = 16;

@@ -2,10 +2,10 @@
 
 use tribunal_engine::id::{PartitionIndex, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{Alteration, Altered};
 
 use super::{ClusterView, PartitionView};
-use crate::scenario::Plan;
-use crate::scenario::plan::{Alteration, Altered};
 
 impl ClusterView {
     /// Takes a partition that is heard of for the first time, if its topic is one of the scenario's.

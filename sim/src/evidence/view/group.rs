@@ -12,9 +12,9 @@ use tribunal_engine::event::{ElectionReason, Event, LeaveReason};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use super::PartitionView;
-use crate::scenario::Plan;
 
 /// Everything known of one group.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

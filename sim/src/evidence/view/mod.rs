@@ -30,8 +30,7 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::log::{OWNER_FILE, directory_of};
 use tribunal_engine::storage::FileName;
 use tribunal_engine::time::Instant;
-
-use crate::scenario::Plan;
+use tribunal_scenario::Plan;
 
 /// What a voter of the metadata quorum last said of itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

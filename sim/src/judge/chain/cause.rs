@@ -3,12 +3,12 @@
 use tribunal_engine::event::ElectionReason;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::message::Acks;
+use tribunal_scenario::Plan;
 
 use super::trace::{Trace, holds_at};
 use crate::checker::Excuse;
 use crate::checker::no_acked_record_lost::Lost;
 use crate::evidence::view::LOST_AT_RESTART;
-use crate::scenario::Plan;
 
 /// The class of a loss.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -21,14 +21,13 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::StepKind;
+use tribunal_scenario::Plan;
 
 use crate::checker::Excuse;
 use crate::checker::no_acked_record_lost::Lost;
 use crate::evidence::history::RecordId;
 use crate::judge::promise::Judgement;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// The lost records of one run.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -3,7 +3,7 @@
 use tribunal_engine::event::ElectionReason;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::StepKind;
+use tribunal_results::artifact::StepKind;
 
 use super::cause::brokers;
 use super::trace::{Election, Trace, start_of};

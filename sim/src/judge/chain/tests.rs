@@ -6,12 +6,13 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{BatchBuilder, Compression, RecordBatch};
 use tribunal_engine::time::Timestamp;
+use tribunal_results::artifact::StepKind;
+use tribunal_scenario::Guarantee;
 
 use super::*;
 use crate::checker::sample::Sample;
 use crate::evidence::view::What;
 use crate::judge::promise;
-use crate::scenario::Guarantee;
 
 fn losses(sample: &Sample) -> Losses {
     of(sample, 10)

@@ -9,6 +9,9 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{BatchBuilder, Compression, RecordBatch};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::disk_fault::DiskFaultKind;
 
 use super::cause::{Removal, Strike};
 use crate::checker::no_acked_record_lost::Lost;
@@ -19,9 +22,6 @@ use crate::evidence::view::{
 };
 use crate::ledger::{Entry, IN_TRANSIT, Place, Takeover};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
-use crate::scenario::disk_fault::DiskFaultKind;
 
 /// Bytes of values packed into batches to find a record by its content: that takes a few milliseconds.
 const BUILT_MAX: usize = 1 << 20;

@@ -1,7 +1,7 @@
 //! How far each connector had come, over the time of a run.
 
 use tribunal_capture_model::Progress;
-use tribunal_reports::artifact::{CapturePoint, CaptureTrack};
+use tribunal_results::artifact::{CapturePoint, CaptureTrack};
 
 use crate::run::RunOutcome;
 

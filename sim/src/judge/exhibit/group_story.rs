@@ -6,13 +6,13 @@ use tribunal_engine::event::LeaveReason;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::Plan;
 
 use crate::checker::group::{Group, groups};
 use crate::evidence::view::Rebalance;
 use crate::judge::measure;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// A sentence of the story about a group: when, how long it stays if there are too many, and the words.
 pub(super) type Told = (Instant, u8, String);

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     Backlog, GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand,
 };
+use tribunal_scenario::Plan;
 
 use super::percentiles;
 use crate::checker::group::{Group, groups};
 use crate::judge::measure;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// The figures of every group of a variant.
 #[must_use]

@@ -2,12 +2,12 @@
 
 use tribunal_alerts::{CONSUMER_DELAY_MIN_NS, Incident};
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{LagTrack, LagWindow};
+use tribunal_results::artifact::{LagTrack, LagWindow};
+use tribunal_scenario::Plan;
 
 use super::{WINDOWS, lag};
 use crate::judge::measure::{FaultRecovery, Measured, active, losses_by_firing};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// By this much the oldest uncommitted record can precede the fault that stops its consumer: a commit interval, and a little.
 const UNCOMMITTED_NS: u64 = 6_000_000_000;

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
-use tribunal_reports::artifact::{IsrStep, IsrTrack};
+use tribunal_results::artifact::{IsrStep, IsrTrack};
+use tribunal_scenario::Plan;
 
 use super::lanes;
 use crate::evidence::view::What;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// Partitions the page shows over time.
 const SHOWN_MAX: usize = 8;

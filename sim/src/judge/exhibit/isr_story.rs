@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::Plan;
 
 use crate::judge::measure::in_sync::{Gone, steps};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// When, how much it matters, and what happened.
 pub(super) fn story(plan: &Plan, run: &RunOutcome) -> Vec<(Instant, u8, String)> {

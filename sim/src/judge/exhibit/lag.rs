@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{LagTrack, LagWindow};
+use tribunal_results::artifact::{LagTrack, LagWindow};
+use tribunal_scenario::Plan;
 
 use crate::checker::group::groups;
 use crate::checker::group::lag::Lag;
 use crate::evidence::history::Reader;
 use crate::judge::measure::FaultRecovery;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// One track for each consumer without a group that ran during the load, then one for each group.
 pub(super) fn tracks(plan: &Plan, run: &RunOutcome, window_ns: u64, duration_ns: u64) -> Vec<LagTrack> {

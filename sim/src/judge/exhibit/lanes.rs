@@ -6,13 +6,13 @@ use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{BrokerLane, BrokerState, ReplicaRole, RoleInterval, StateInterval};
+use tribunal_results::artifact::{BrokerLane, BrokerState, ReplicaRole, RoleInterval, StateInterval};
+use tribunal_scenario::Plan;
 
 use super::is_process;
 use super::isr::shown_partitions;
 use crate::evidence::view::What;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// One lane for each broker, by id.
 pub(super) fn lanes(plan: &Plan, run: &RunOutcome, end: Instant) -> Vec<BrokerLane> {

@@ -2,15 +2,15 @@
 
 use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
-use tribunal_reports::artifact::{
+use tribunal_results::artifact::{
     ChainStep as Step, GridCell as Cell, GridMoment as Moment, GridRow as Row, LossChain as Chain, Losses,
     OffsetGrid as Grid,
 };
+use tribunal_scenario::{Guarantee, Plan};
 
 use crate::judge::chain::{self, ChainStep, GridMoment, GridRow, LossChain, OffsetGrid};
 use crate::judge::promise::{self, Judgement};
 use crate::run::RunOutcome;
-use crate::scenario::{Guarantee, Plan};
 
 /// Chains shown.
 const CHAINS_MAX: usize = 5;

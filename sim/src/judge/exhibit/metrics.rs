@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_reports::artifact::{CaptureTrack, MetricSeries, Metrics};
+use tribunal_results::artifact::{CaptureTrack, MetricSeries, Metrics};
+use tribunal_scenario::metric::KafkaMetric;
 
 use crate::evidence::metrics::{Samples, Series, Source};
-use crate::scenario::metric::KafkaMetric;
 
 /// A metric with more sources has only the series over all of them.
 const SOURCES_MAX: usize = 16;

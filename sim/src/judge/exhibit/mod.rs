@@ -22,18 +22,17 @@ mod windows;
 pub use groups::figures as group_figures;
 pub use incidents::incidents;
 pub use percentiles::percentiles;
-pub use replay::command;
-pub use replay::{hash_text, quoted, replay_command};
+pub use replay::{command, hash_text, quoted, replay_command};
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{Exhibit, FaultBand, Outage, Phase as PhaseBand, Recovery};
+use tribunal_results::artifact::{Exhibit, FaultBand, Outage, Phase as PhaseBand, Recovery};
+use tribunal_scenario::action::Action;
+use tribunal_scenario::{Plan, Scenario};
 
 use super::summary::{Rank, RunSummary};
 use crate::evidence::view::{Phase, What};
 use crate::judge::measure::{Measured, active};
 use crate::judge::promise::{Judgement, judge_all};
 use crate::run::RunOutcome;
-use crate::scenario::action::Action;
-use crate::scenario::{Plan, Scenario};
 
 /// Windows the charts over time divide a run into.
 const WINDOWS: u64 = 200;

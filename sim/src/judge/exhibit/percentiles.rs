@@ -1,6 +1,6 @@
 //! A distribution as the artifact writes it.
 
-use tribunal_reports::artifact::Percentiles;
+use tribunal_results::artifact::Percentiles;
 
 use crate::judge::measure::Latencies;
 

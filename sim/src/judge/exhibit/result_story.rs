@@ -1,7 +1,8 @@
 //! How a record came to have no result that counts, or several: what became of it, one member after the other.
 
 use tribunal_engine::time::Instant;
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::group_story::Told;
 use crate::checker::Case;
@@ -9,7 +10,6 @@ use crate::checker::transaction::exactly_once_processing::Miscounted;
 use crate::evidence::history::{CommitOutcome, Delivery, MemberLife};
 use crate::judge::promise::{self, Judgement};
 use crate::run::RunOutcome;
-use crate::scenario::{Guarantee, Plan};
 
 /// What is told stays longer than elections, and no longer than faults.
 const WEIGHT: u8 = 96;

@@ -1,10 +1,10 @@
 //! What would be lost with each site at each moment of a run.
 
-use tribunal_reports::artifact::{ExposurePoint, ExposureTrack};
+use tribunal_results::artifact::{ExposurePoint, ExposureTrack};
+use tribunal_scenario::Plan;
 
 use crate::judge::measure::exposure;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// Of each site with records of its own: the most in each window, until the site is lost.
 pub(super) fn tracks(plan: &Plan, run: &RunOutcome, window_ns: u64) -> Vec<ExposureTrack> {

@@ -8,8 +8,11 @@ use std::collections::BTreeMap;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::StoryStep;
-use tribunal_reports::format;
+use tribunal_results::artifact::StoryStep;
+use tribunal_results::format;
+use tribunal_scenario::action::{Action, Hardware, settings};
+use tribunal_scenario::plan::Trigger;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::{group_story, isr_story, result_story, transaction_story};
 use crate::evidence::fault::{FaultRecord, listed};
@@ -17,9 +20,6 @@ use crate::evidence::view::{Happening, Phase, What};
 use crate::judge::measure::{FaultRecovery, Measured, leaders_at};
 use crate::judge::promise::{Judgement, Verdict};
 use crate::run::RunOutcome;
-use crate::scenario::action::{Action, Hardware, settings};
-use crate::scenario::plan::Trigger;
-use crate::scenario::{Guarantee, Plan};
 
 /// Sentences in a story.
 const SENTENCES_MAX: usize = 9;

@@ -1,7 +1,7 @@
 //! What the story of a run tells of its transactions.
 
 use tribunal_engine::event::Event;
-use tribunal_reports::format;
+use tribunal_results::format;
 
 use super::group_story::Told;
 use crate::evidence::history::TransactionEnd;

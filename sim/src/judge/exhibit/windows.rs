@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tribunal_reports::artifact::{LatencyWindow, OutcomeWindow};
+use tribunal_results::artifact::{LatencyWindow, OutcomeWindow};
 
 use crate::evidence::history::SendOutcome;
 use crate::judge::measure::Latencies;

@@ -22,6 +22,7 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use super::down::without_leader;
 use super::group::held_up_by_a_transaction;
@@ -33,7 +34,6 @@ use super::pauses::Pauses;
 use super::{Span, Started};
 use crate::evidence::history::{History, Progress, Reader, RecordId, Send, TransactionEnd};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// Outages shorter than this are not kept: they are latency.
 const KEPT_MIN: Duration = Duration::from_millis(100);

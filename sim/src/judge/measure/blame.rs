@@ -10,6 +10,7 @@ use std::time::Duration;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use super::in_sync::{Step, Steps};
 use super::sends::Answers;
@@ -18,7 +19,6 @@ use super::{AT_ONCE, Availability, FaultRecovery, Measured, Span, UNDER_WAY};
 use crate::evidence::fault::FaultRecord;
 use crate::ledger::{Harm, Lack};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// What speaks against a fault, the weightiest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use tribunal_capture_model::Kind;
-use tribunal_reports::artifact::ConnectorFigures;
+use tribunal_results::artifact::ConnectorFigures;
+use tribunal_scenario::Plan;
 
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// By the names of their tables.
 pub(super) fn of(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, ConnectorFigures> {

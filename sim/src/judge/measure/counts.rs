@@ -3,13 +3,13 @@
 use serde::{Deserialize, Serialize};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ProducerPlan;
 
 use super::pauses::Pauses;
 use super::{ON_ITS_WAY, Started};
 use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::plan::ProducerPlan;
 
 /// How many records ended how. Pending counts as unknown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::Plan;
+use tribunal_scenario::expr::{Comparison, Expr, Facts, Metric, Quantity, Term, Value, Window};
+use tribunal_scenario::plan::ConsumerPlan;
 
 use super::availability::committed;
 use super::facts::is_about;
 use super::{ON_ITS_WAY, RunFacts, Span, active, end_to_end};
 use crate::evidence::history::{Progress, RecordId};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::expr::{Comparison, Expr, Facts, Metric, Quantity, Term, Value, Window};
-use crate::scenario::plan::ConsumerPlan;
 
 /// A sentence about the first latency of a condition that is above its bound; `None` if there is none, or nothing to say.
 pub fn cause(plan: &Plan, facts: RunFacts<'_>, condition: &Expr) -> Option<String> {

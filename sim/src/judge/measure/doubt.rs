@@ -10,7 +10,12 @@ use std::time::Duration;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::disk_fault::DiskFaultKind;
+use tribunal_scenario::expr::{Comparison, Expr, Facts, MaxOf, Metric, Quantity, Term, Value, Window};
+use tribunal_scenario::plan::{Commit, ConsumerPlan, ProducerPlan};
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::facts::is_about;
 use super::strikes::{barrier, brokers, writers};
@@ -21,11 +26,6 @@ use crate::checker::group::groups;
 use crate::checker::group::groups_progress::ends_in_a_slow_poll;
 use crate::evidence::fault::{FaultRecord, Sides};
 use crate::evidence::history::{ProducerInfo, Send, UNDELIVERED};
-use crate::scenario::action::Action;
-use crate::scenario::disk_fault::DiskFaultKind;
-use crate::scenario::expr::{Comparison, Expr, Facts, MaxOf, Metric, Quantity, Term, Value, Window};
-use crate::scenario::plan::{Commit, ConsumerPlan, ProducerPlan};
-use crate::scenario::{Guarantee, Plan};
 
 /// Whether a condition holds; `None` if nothing of the kind happened.
 ///

@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ConsumerPlan;
 
 use super::unread::is_on_its_way;
 use super::{Latencies, Started, started};
@@ -17,8 +19,6 @@ use crate::checker::FinishedRun;
 use crate::checker::group::groups;
 use crate::evidence::history::{History, RecordId, Send};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::plan::ConsumerPlan;
 
 /// What a table did not have when the run ended.
 #[derive(Clone, PartialEq, Debug)]

@@ -5,13 +5,13 @@ use std::time::Duration;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Guarantee;
+use tribunal_scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
+use tribunal_scenario::metric::KafkaMetric;
 
 use super::{GroupFigures, Latencies, Measured, Throughput};
 use crate::evidence::view::{GroupView, PartitionView, What};
 use crate::run::RunOutcome;
-use crate::scenario::Guarantee;
-use crate::scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
-use crate::scenario::metric::KafkaMetric;
 
 /// A run and its figures, as facts.
 #[derive(Clone, Copy, Debug)]

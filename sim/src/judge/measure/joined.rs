@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use super::sites::{first_write, outages};
 use super::{Measured, Span, measure_site, sites};
 use crate::evidence::fault::FaultRecord;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 fn add_to<V: Default>(all: &mut BTreeMap<String, V>, more: &BTreeMap<String, V>, add: impl Fn(&mut V, &V)) {
     more.iter().for_each(|(name, value)| add(all.entry(name.clone()).or_default(), value));

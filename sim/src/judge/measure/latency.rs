@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
-
-use crate::scenario::expr::Quantity;
+use tribunal_scenario::expr::Quantity;
 
 /// Significant digits of every value but the largest, which is exact.
 const SIGNIFICANT_DIGITS: u8 = 3;

@@ -9,10 +9,10 @@ use std::time::Duration;
 use tribunal_engine::id::PartitionIndex;
 use tribunal_engine::record::Compression;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::Writer;
 
 use crate::evidence::history::{History, Send};
-use crate::scenario::Plan;
-use crate::scenario::plan::Writer;
 
 /// So much of `linger.ms` counts as a wait for the partition: Kafka's default. For the rest a record is not on its way yet.
 pub(super) const LINGER_COUNTED: Duration = Duration::from_millis(5);

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::{Guarantee, Plan};
 
 use crate::checker::Finding;
 use crate::checker::no_acked_record_lost::Lost;
 use crate::ledger::{Blame, Evidence};
 use crate::run::RunOutcome;
-use crate::scenario::{Guarantee, Plan};
 
 /// From the first to the last acknowledgement of a lost record; zero if none was lost.
 pub(super) fn window(finding: &Finding) -> Duration {

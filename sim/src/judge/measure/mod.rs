@@ -67,6 +67,8 @@ pub use throughput::Throughput;
 pub use transactions::TransactionCounts;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::expr::Window;
+use tribunal_scenario::{Guarantee, Plan};
 
 use crate::checker::Finding;
 use crate::evidence::fault::FaultRecord;
@@ -75,8 +77,6 @@ use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::Phase;
 use crate::judge::watchdog::Alarm;
 use crate::run::RunOutcome;
-use crate::scenario::expr::Window;
-use crate::scenario::{Guarantee, Plan};
 
 /// How long before a fault a send that it hits may have been wanted.
 const UNDER_WAY: Duration = Duration::from_millis(100);
@@ -228,7 +228,7 @@ pub struct Measured {
     /// The stream processing applications, by the name of their table.
     pub streams: BTreeMap<String, StreamFigures>,
     /// The connectors, by the name of their table.
-    pub connectors: BTreeMap<String, tribunal_reports::artifact::ConnectorFigures>,
+    pub connectors: BTreeMap<String, tribunal_results::artifact::ConnectorFigures>,
     /// What is between sites.
     pub across: Across,
     /// With sites, the figures of each one alone.
@@ -265,7 +265,7 @@ impl Measured {
             let missed = group.takeovers.max().zip(group.session.as_deref());
             let missed = missed.filter(|(time, session)| {
                 let nanos = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
-                tribunal_reports::lasted(session, nanos) || group.sessions_in_a_row().is_some()
+                tribunal_results::lasted(session, nanos) || group.sessions_in_a_row().is_some()
             });
             group.longest_standstill.zip(group.standstill_setting.as_deref()).into_iter().chain(missed)
         });

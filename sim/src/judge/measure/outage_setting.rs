@@ -19,6 +19,9 @@ use tribunal_engine::event::{Event, QuorumRole};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::disk_fault::DiskFaultKind;
 
 use super::down::{too_few, without_leader};
 use super::in_sync::{Gone, Step, steps};
@@ -28,9 +31,6 @@ use super::{Span, UNDER_WAY};
 use crate::evidence::fault::{FaultRecord, Sides};
 use crate::evidence::view::{ClusterView, Happening, What};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
-use crate::scenario::disk_fault::DiskFaultKind;
 
 /// What clients take at least to hear of a change: they ask again after a while.
 const HEARD_WITHIN: Duration = Duration::from_millis(1_500);

@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
 
 use super::Span;
 use crate::evidence::history::Send;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
 
 /// The pauses of each client, by start.
 pub(super) struct Pauses(BTreeMap<String, Vec<Span>>);

@@ -18,6 +18,8 @@ use std::time::Duration;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::in_sync::{Step, Steps};
 use super::lingering::Lingering;
@@ -32,8 +34,6 @@ use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{RecordId, Send};
 use crate::evidence::view::{ClusterView, What};
 use crate::run::RunOutcome;
-use crate::scenario::action::Action;
-use crate::scenario::{Guarantee, Plan};
 
 /// What followed a fault, one of the times it fired.
 #[derive(Clone, PartialEq, Eq, Debug)]

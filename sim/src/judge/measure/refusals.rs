@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use tribunal_engine::config::{ProducerConfig, TimestampType};
 use tribunal_engine::id::TopicName;
-use tribunal_reports::artifact::Refusal;
+use tribunal_results::artifact::Refusal;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{ProducerPlan, config_of_writer};
 
 use super::transactions::timed_out;
 use crate::evidence::history::{Send, SendOutcome, Transaction};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::plan::{ProducerPlan, config_of_writer};
 
 /// How many sends failed, or have no known end, by reason.
 pub(super) fn measure(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, u64> {

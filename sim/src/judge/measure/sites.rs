@@ -8,17 +8,17 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_mirror_model::Exposure;
-use tribunal_reports::artifact::{Failover, MirrorFigures, SiteFigures, SiteLoss, Tally};
+use tribunal_results::artifact::{Failover, MirrorFigures, SiteFigures, SiteLoss, Tally};
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::{ConsumerPlan, FailOver, MirrorPlan};
+use tribunal_scenario::target::Target;
+use tribunal_scenario::{Guarantee, Plan};
 
 use super::Latencies;
 use crate::checker::mirror::reached::reached;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{AcrossSites, MirrorHistory};
 use crate::run::RunOutcome;
-use crate::scenario::action::Action;
-use crate::scenario::plan::{ConsumerPlan, FailOver, MirrorPlan};
-use crate::scenario::target::Target;
-use crate::scenario::{Guarantee, Plan};
 
 /// Of one run.
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tribunal_scenario::Plan;
 
 use super::Latencies;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// One application, in one run or in many.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct StreamFigures {
     /// The input records that it committed.
     pub inputs: u64,

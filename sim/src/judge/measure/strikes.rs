@@ -3,15 +3,15 @@
 use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::message::ApiKey;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::Strike;
+use tribunal_scenario::request_fault::{RequestFault, RequestFaultKind};
 
 use super::{AT_ONCE, Span};
 use crate::evidence::fault::{FaultRecord, Sides, Turn};
 use crate::evidence::view::{Happening, What};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
-use crate::scenario::plan::Strike;
-use crate::scenario::request_fault::{RequestFault, RequestFaultKind};
 
 /// The brokers among its targets.
 pub(super) fn brokers(fault: &FaultRecord) -> Vec<NodeId> {

@@ -3,6 +3,7 @@
 use tribunal_engine::epoch::PartitionEpoch;
 use tribunal_engine::event::Event;
 use tribunal_engine::offset::Offset;
+use tribunal_scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
 
 use super::*;
 use crate::checker::sample::Sample;
@@ -10,7 +11,6 @@ use crate::checker::transaction::sample::TransactionSample;
 use crate::evidence::history::{DIED, SendOutcome, TransactionEnd};
 use crate::evidence::view::What;
 use crate::sample::{FAULT, finding, millis, orders, outcome, scenario, with_finding};
-use crate::scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
 
 fn measured(run: &RunOutcome) -> Measured {
     measure(&scenario("").variants[0], run)

@@ -5,14 +5,14 @@ use std::time::Duration;
 use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED, is_listed};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::TopicPlan;
 
 use super::down::too_few;
 use super::in_sync::Step;
 use super::recovery::leaders_at;
 use super::{Span, UNDER_WAY};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::plan::TopicPlan;
 
 /// An outage begins with an election if they are no further apart.
 const AT_ONCE: Duration = Duration::from_millis(1_500);

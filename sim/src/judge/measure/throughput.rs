@@ -8,16 +8,15 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ProducerPlan;
 
 use super::counts::unwritten_at;
 use crate::evidence::history::{RecordId, Send};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::plan::ProducerPlan;
 
 /// What the clients of one producer wrote, in one run or in many.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Throughput {
     /// The number of records.
     pub records: u64,

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::config::ProducerConfig;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ProducerPlan;
 
 use super::Span;
 use crate::evidence::history::{Transaction, TransactionEnd};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::plan::ProducerPlan;
 
 /// How many transactions ended how. Those that were open when their producer or the run ended are not among them.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

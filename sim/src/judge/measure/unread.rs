@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ConsumerPlan;
 
 use super::ON_ITS_WAY;
 use crate::evidence::history::{History, Reader};
-use crate::scenario::Plan;
-use crate::scenario::plan::ConsumerPlan;
 
 /// The number of records, by consumer. Who has only records ahead that are on their way is left out.
 pub(super) fn measure(plan: &Plan, history: &History, end: Instant) -> BTreeMap<String, u64> {

@@ -14,13 +14,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use tribunal_scenario::{Guarantee, Plan};
 
 pub(crate) use crate::checker::no_acked_record_lost::risks;
 use crate::checker::{self, Excuse, Finding, FinishedRun};
 use crate::ledger::EntryId;
 pub(crate) use crate::ledger::TOO_SOON;
 use crate::run::RunOutcome;
-use crate::scenario::{Guarantee, Plan};
 
 /// The answer for one guarantee in one run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -8,13 +8,13 @@ use tribunal_engine::event::{ElectionReason, Event, QuorumRole};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::record::{batches, sequence_after};
 use tribunal_engine::time::Instant;
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::action::Action;
 
 use super::Watched;
 use super::quiet::{recovery, recovery_of_clients};
 use crate::evidence::view::{Happening, What};
 use crate::judge::state::State;
-use crate::scenario::action::Action;
 
 /// A follower usually finds the end of what it shares with its leader in one truncation, or in two after quick elections.
 const TRUNCATIONS_MAX: u32 = 2;

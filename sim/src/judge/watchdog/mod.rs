@@ -11,10 +11,10 @@ mod tests;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use super::measure::Measured;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// What is watched.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::{Action, Hardware};
+use tribunal_scenario::plan::Reached;
 
 use crate::evidence::fault::FaultRecord;
 use crate::judge::measure::Span;
 use crate::ledger::{Harm, Why};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::{Action, Hardware};
-use crate::scenario::plan::Reached;
 
 /// Steps of a recovery that each take a round trip: elections, metadata, connections, fetches.
 const ROUND_TRIPS: u32 = 30;

@@ -5,14 +5,14 @@ use std::time::Duration;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::action::Action;
 
 use super::Watched;
 use super::quiet::{Quiet, recovery, recovery_of_clients};
 use crate::evidence::history::{Send, SendOutcome, WAITED};
 use crate::judge::measure::{Availability, Span};
 use crate::judge::state::State;
-use crate::scenario::action::Action;
 
 impl Watched<'_> {
     /// The parts of outages that lie in one quiet time, and are longer than `patience`.

@@ -56,7 +56,7 @@ impl Case {
     fn new() -> Case {
         let text = SCENARIO.replace("CLIENT", CLIENT);
         let (mut scenario, _) =
-            crate::scenario::parse("watched.toml", &text).unwrap_or_else(|problems| panic!("{problems}"));
+            tribunal_scenario::parse("watched.toml", &text).unwrap_or_else(|problems| panic!("{problems}"));
         let plan = scenario.variants.remove(0);
         let run = crate::run::run_for_campaign(&plan, 1);
         Case { plan, run }

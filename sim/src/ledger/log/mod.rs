@@ -12,6 +12,7 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use super::entry::{Book, Entry, EntryId, Harm, Lack, Scope, Takeover};
 use super::facts::{Absence, Facts, Obstacle};
@@ -20,7 +21,6 @@ use super::replica::Replica;
 use super::settings::{LogSettings, is_reassigned};
 use super::true_log::TrueLog;
 use crate::evidence::damage::{Damage, DamageKind, FileRole};
-use crate::scenario::Plan;
 
 /// The nodes that end at every start, each with the damage to its metadata files.
 pub(super) type Halted = BTreeMap<NodeId, DamageKind>;

@@ -6,13 +6,13 @@ use std::rc::Rc;
 
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties};
 use tribunal_engine::rng::Rng;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{Alteration, restarted_with};
+use tribunal_scenario::request_fault::RequestFault;
 
 use super::requests::ActiveRequestFault;
 use super::speeds::Speed;
 use super::{Cluster, Host, models};
-use crate::scenario::Plan;
-use crate::scenario::plan::{Alteration, restarted_with};
-use crate::scenario::request_fault::RequestFault;
 
 impl Cluster {
     /// The plan by which the run is judged, if faults have changed its settings or partitions.

@@ -2,10 +2,10 @@
 
 use tribunal_engine::storage::FileName;
 use tribunal_engine::time::Instant;
+use tribunal_runtime::{HostId, Promise};
 
 use super::{Cluster, Host};
 use crate::evidence::damage::{Damage, DamageKind};
-use crate::runtime::{HostId, Promise};
 
 impl Cluster {
     /// Reports damage that may be anywhere in these files.

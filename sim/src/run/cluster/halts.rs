@@ -14,10 +14,10 @@ use tribunal_engine::driver::Platform;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::storage::{Disk, DiskError, DiskOp, DiskOutcome};
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_runtime::{DiskFaultId, HostId, SimClock, SimDisk, SimNetwork, SimPlatform, SimSpawner};
 
 use super::{Cluster, Host, World as _};
 use crate::evidence::view::What;
-use crate::runtime::{DiskFaultId, HostId, SimClock, SimDisk, SimNetwork, SimPlatform, SimSpawner};
 
 /// How long a process is down whose disk had failed and is sound again, before it is started.
 const START_AGAIN_AFTER: Duration = Duration::from_secs(1);

@@ -5,9 +5,9 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::batches;
 use tribunal_engine::storage::FileName;
+use tribunal_runtime::HostId;
 
 use super::Cluster;
-use crate::runtime::HostId;
 
 /// So many bytes of long logs are compared at a time. A batch that is larger counts as a difference.
 const COMPARED_AT_ONCE: u64 = 16 << 20;

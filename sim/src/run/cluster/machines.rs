@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::NodeId;
+use tribunal_runtime::{HostId, Latency, LineSink, NetworkSettings, RuntimeSettings, Simulation};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::Network;
 
 use super::sites::in_site;
 use super::{OPERATOR, host_name, models};
 use crate::evidence::traffic::RackTraffic;
-use crate::runtime::{HostId, Latency, LineSink, NetworkSettings, RuntimeSettings, Simulation};
-use crate::scenario::Plan;
-use crate::scenario::plan::Network;
 
 /// A simulation in which nothing runs yet.
 pub(super) struct Machines {
@@ -146,9 +146,10 @@ pub(super) fn traffic_between_racks(
 
 #[cfg(test)]
 mod tests {
+    use tribunal_runtime::tap;
+
     use crate::run::{RunOptions, run};
-    use crate::runtime::tap;
-    use crate::scenario::planned;
+    use crate::sample::planned;
 
     #[test]
     fn every_record_of_a_run_passes_through_turmoils_packets() {

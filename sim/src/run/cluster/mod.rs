@@ -39,6 +39,10 @@ use tribunal_engine::id::{DirectoryId, Endpoint, IncarnationId, NodeId, TopicPar
 use tribunal_engine::offset::Offset;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::{ConsumerPlan, FIRST_CONTROLLER, OPERATOR, StreamPlan};
 use witness::Witness;
 pub use world::{DiskFault, Host, NetworkFault, World};
 
@@ -47,10 +51,6 @@ use crate::evidence::fault::Hits;
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{Happening, What};
 use crate::run::workload::Members;
-use crate::runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
-use crate::scenario::plan::{ConsumerPlan, FIRST_CONTROLLER, OPERATOR, StreamPlan};
 
 /// Port every broker listens on; hosts have names of their own.
 const PORT: u16 = 9092;

@@ -5,16 +5,16 @@ use std::sync::Arc;
 
 use tribunal_engine::config::{Properties, Scope};
 use tribunal_engine::time::Duration;
-
-use super::Cluster;
-use crate::runtime::{
+use tribunal_runtime::{
     CpuSettings, DiskFault, DiskScope, DiskSettings, HostBuffers, HostSettings, Latency, NetworkSettings,
     PowerLoss, SocketBuffers,
 };
-use crate::scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
-use crate::scenario::distribution::Distribution;
-use crate::scenario::plan::{ClusterPlan, OnPowerLoss, socket_buffer};
-use crate::scenario::profile::NetworkModel;
+use tribunal_scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
+use tribunal_scenario::distribution::Distribution;
+use tribunal_scenario::plan::{ClusterPlan, OnPowerLoss, socket_buffer};
+use tribunal_scenario::profile::NetworkModel;
+
+use super::Cluster;
 
 /// Writing to and reading from the page cache: what a system call and a copy cost.
 const PAGE_CACHE_OPERATION: Duration = Duration::ZERO;

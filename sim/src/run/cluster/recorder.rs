@@ -6,14 +6,14 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::Alteration;
 
 use crate::checker::Checker;
 use crate::evidence::damage::Damage;
 use crate::evidence::fault::Hits;
 use crate::evidence::view::{ClusterView, Happening, Rot, What, is_internal};
 use crate::ledger::Listener;
-use crate::scenario::Plan;
-use crate::scenario::plan::Alteration;
 
 /// The record of a run. Shared by everybody who has something to say.
 pub struct Recorder {

@@ -6,15 +6,13 @@ use std::pin::pin;
 use std::rc::Rc;
 
 use futures_util::future::select;
-use tribunal_engine::driver::{Clock as _, Interception, Interceptor, Until, watch};
+use tribunal_engine::driver::{Clock as _, Interception, Interceptor, Until, refuse, watch};
 use tribunal_engine::id::{NodeId, TopicId};
 use tribunal_engine::machine::RequestContext;
 use tribunal_engine::message::{ApiKey, Request};
 use tribunal_engine::rng::Rng;
-
-use crate::runtime::SimClock;
-use crate::scenario::request_fault::{Api, RequestFault, RequestFaultKind};
-use tribunal_engine::driver::refuse;
+use tribunal_runtime::SimClock;
+use tribunal_scenario::request_fault::{Api, RequestFault, RequestFaultKind};
 
 /// A fault by request while it lasts.
 pub(crate) struct ActiveRequestFault {

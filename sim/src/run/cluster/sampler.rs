@@ -13,11 +13,11 @@ use tribunal_engine::metrics::{
     BrokerMetrics, ConsumerMetrics, ControllerMetrics, ProducerMetrics, Snapshot, TopicMetrics,
 };
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::metric::KafkaMetric;
 
 use super::scraper::Scraper;
 use crate::evidence::metrics::{self, Samples, Source};
 use crate::evidence::view::ClusterView;
-use crate::scenario::metric::KafkaMetric;
 
 /// A longer load has more than a second between two samples.
 const SAMPLES_OF_THE_LOAD_MAX: u64 = 600;

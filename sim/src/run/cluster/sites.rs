@@ -6,14 +6,14 @@
 use std::rc::Rc;
 
 use tribunal_engine::id::{Endpoint, NodeId};
+use tribunal_runtime::{Direction, HostId, LineSink, SlowLink, Wan};
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::{Action, Cut};
+use tribunal_scenario::plan::OnPowerLoss;
 
 use super::machines::{self, Machines};
 use super::{CONTROLLER_PORT, Cluster, Host, NetworkFault, PORT, Recorder, World as _, host_name, models};
 use crate::evidence::view::What;
-use crate::runtime::{Direction, HostId, LineSink, SlowLink, Wan};
-use crate::scenario::Plan;
-use crate::scenario::action::{Action, Cut};
-use crate::scenario::plan::OnPowerLoss;
 
 /// What a machine of a site is called in the simulation.
 pub(super) fn in_site(plan: &Plan, host: &str) -> String {

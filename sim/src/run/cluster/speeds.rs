@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::runtime::{ClockSettings, HostId, Simulation};
+use tribunal_runtime::{ClockSettings, HostId, Simulation};
 
 /// No clock runs slower or faster than by so many millionths, however many faults it has.
 const DRIFT_MAX: i64 = 500_000;

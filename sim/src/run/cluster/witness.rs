@@ -11,11 +11,11 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::metrics::Snapshot;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Now;
+use tribunal_runtime::{HostId, SimHandle};
 
 use super::requests::AtBroker;
 use super::{Recorder, Sampler};
 use crate::evidence::view::{Happening, What};
-use crate::runtime::{HostId, SimHandle};
 
 /// The observer of one machine.
 pub(super) struct Witness {

@@ -5,18 +5,18 @@
 use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_runtime::{DiskFaultId, FaultId, HostId, SlowLink};
+use tribunal_scenario::action::Cut;
+use tribunal_scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
+use tribunal_scenario::distribution::Distribution;
+use tribunal_scenario::file_loss::{FileLoss, FileLossKind};
+use tribunal_scenario::plan::{ConsumerPlan, OnPowerLoss, StreamPlan};
 
 use super::sites::direction;
 use super::{Cluster, host_name, models};
 use crate::evidence::damage::DamageKind;
 use crate::evidence::view::{ClusterView, Rot, What};
 use crate::run::workload::SlowWork;
-use crate::runtime::{DiskFaultId, FaultId, HostId, SlowLink};
-use crate::scenario::action::Cut;
-use crate::scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
-use crate::scenario::distribution::Distribution;
-use crate::scenario::file_loss::{FileLoss, FileLossKind};
-use crate::scenario::plan::{ConsumerPlan, OnPowerLoss, StreamPlan};
 
 /// How long a broker that is asked to stop waits for the controller's leave: the grace period of an orchestrator.
 /// Kafka alone would wait five minutes.

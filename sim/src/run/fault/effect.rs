@@ -3,15 +3,15 @@
 use std::rc::Rc;
 
 use tribunal_engine::rng::Rng;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::Strike;
+use tribunal_scenario::target::Target;
 
 use super::holds::Holds;
 use super::target::{resolve, resolve_apart, resolve_one, rest};
 use crate::evidence::fault::Sides;
 use crate::run::cluster::{ActiveRequestFault, Cluster, DiskFault, Host, NetworkFault, Speed, World as _};
 use crate::run::workload::{self, Progress, SlowWork};
-use crate::scenario::action::Action;
-use crate::scenario::plan::Strike;
-use crate::scenario::target::Target;
 
 /// What has to be taken back when a fault ends.
 pub(super) enum Undo {

@@ -1,11 +1,11 @@
 //! What triggers may ask about a cluster that runs.
 
 use tribunal_engine::time::Instant;
+use tribunal_scenario::expr::{Facts, Quantity, Value, Window};
 
 use crate::evidence::view::ClusterView;
 use crate::run::cluster::Cluster;
 use crate::run::workload::{Counts, Load};
-use crate::scenario::expr::{Facts, Quantity, Value, Window};
 
 /// The state of a run at one moment.
 pub struct RunningFacts<'a> {

@@ -2,6 +2,8 @@
 
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::{FaultPlan, Strike};
 
 use super::effect::{self, Held, Undo};
 use super::holds::Holds;
@@ -12,8 +14,6 @@ use crate::evidence::fault::FaultRecord;
 use crate::evidence::view::{Happening, What};
 use crate::run::cluster::{Cluster, Host, World};
 use crate::run::workload::Progress;
-use crate::scenario::action::Action;
-use crate::scenario::plan::{FaultPlan, Strike};
 
 /// How long the end of load waits for a process that is stopping.
 const STOP_MAX: Duration = Duration::from_secs(60);

@@ -2,6 +2,10 @@
 
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::{FaultPlan, Moment, Strike};
+use tribunal_scenario::timer::Timer;
 
 use super::facts::FactsOfSites;
 use super::firing::Firing;
@@ -9,10 +13,6 @@ use super::holds::Holds;
 use crate::evidence::fault::FaultRecord;
 use crate::run::cluster::{Cluster, Host, World as _, seen_from_elsewhere};
 use crate::run::workload::Load;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
-use crate::scenario::plan::{FaultPlan, Moment, Strike};
-use crate::scenario::timer::Timer;
 
 /// How often triggers are asked besides on every change of the cluster: client counts and time change in between.
 const POLL: Duration = Duration::from_millis(10);

@@ -2,11 +2,11 @@
 
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::rng::Rng;
+use tribunal_scenario::plan::{OPERATOR, database_host, mirror_host, worker_host};
+use tribunal_scenario::target::{Target, TargetExpr};
 
 use crate::evidence::view::{ClusterView, Committed};
 use crate::run::cluster::{Host, World};
-use crate::scenario::plan::{OPERATOR, database_host, mirror_host, worker_host};
-use crate::scenario::target::{Target, TargetExpr};
 
 /// The machines of a list of targets; empty if none of them exists at present (a partition without a leader). Several
 /// `any(...)` of one list draw different machines, as long as there are any.

@@ -10,13 +10,14 @@ use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
 
 use super::Schedule;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::view::{ClusterView, Happening, What};
 use crate::run::cluster::{Cluster, Host, Recorder, World as _};
 use crate::run::workload::Load;
-use crate::scenario::{Plan, planned};
+use crate::sample::planned;
 
 /// What became of a schedule.
 struct Played {
@@ -68,7 +69,7 @@ fn play_knowing(faults: &str, seed: u64, elected: Vec<(TopicPartition, Option<No
     let starts = Rc::new(RefCell::new(Vec::new()));
     for name in plan.consumers[0].hosts() {
         let (members, starts, host) = (cluster.members().clone(), starts.clone(), name.clone());
-        let process = move |platform: crate::runtime::SimPlatform| {
+        let process = move |platform: tribunal_runtime::SimPlatform| {
             starts.borrow_mut().push(host.clone());
             let (members, host) = (members.clone(), host.clone());
             let work: std::pin::Pin<Box<dyn Future<Output = ()>>> = Box::pin(async move {

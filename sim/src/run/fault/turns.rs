@@ -2,13 +2,13 @@
 
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::plan::Strike;
+use tribunal_scenario::units::DurationRange;
 
 use super::effect::{self, Held};
 use super::holds::Holds;
 use crate::evidence::fault;
 use crate::run::cluster::{Cluster, Host, World};
-use crate::scenario::plan::Strike;
-use crate::scenario::units::DurationRange;
 
 /// The machines in the order in which they are struck.
 pub(super) struct Turns {

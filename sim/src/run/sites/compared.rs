@@ -9,13 +9,13 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_mirror::Checkpoint;
 use tribunal_mirror_model::{Content, Journal, Log, Pair};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{FailOver, MirrorPlan};
 
 use crate::evidence::history::{MemberLife, MirrorHistory, Start};
 use crate::run::RunOutcome;
 use crate::run::phases::Run;
 use crate::run::workload::read_logs;
-use crate::scenario::Plan;
-use crate::scenario::plan::{FailOver, MirrorPlan};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 

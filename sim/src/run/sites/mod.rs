@@ -6,6 +6,8 @@ mod compared;
 use std::rc::Rc;
 
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{FailOver, MirrorPlan};
 
 use self::compared::Logs;
 use super::cluster::{Cluster, Host, Recorder, World as _};
@@ -15,8 +17,6 @@ use super::workload::{Function, Load};
 use super::{RunOptions, RunOutcome};
 use crate::checker::{self, Recovery};
 use crate::evidence::view::{ClusterView, Phase};
-use crate::scenario::Plan;
-use crate::scenario::plan::{FailOver, MirrorPlan};
 
 /// A mirror that starts asks its source about so many things, one after the other.
 const START_ROUND_TRIPS: u32 = 30;

@@ -2,9 +2,9 @@
 
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_scenario::plan::{Pace, ProducerPlan, RateCurve};
 
 use super::unlimited::{BURST, SEND_TIME};
-use crate::scenario::plan::{Pace, ProducerPlan, RateCurve};
 
 #[derive(Clone)]
 pub(super) enum Arrivals {

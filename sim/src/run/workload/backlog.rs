@@ -7,12 +7,12 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
 
 use super::Load;
 use crate::evidence::history::{History, ProducerInfo};
 use crate::evidence::view::{PartitionView, What};
 use crate::run::cluster::Cluster;
-use crate::scenario::Plan;
 
 impl Load {
     /// A client that has some. The search begins with `first`: who had some a moment ago mostly still has.

@@ -12,13 +12,13 @@ use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::Instant;
 use tribunal_engine::variant::ProtocolVariant;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ConnectorPlan;
 
 use super::transactions::RESTART;
 use super::{Load, Members};
 use crate::run::cluster::{Cluster, Host, World as _};
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::plan::ConnectorPlan;
 
 /// Starts both. Transactions begin until `stop_at`.
 pub(super) fn start(

@@ -7,15 +7,15 @@ use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent};
 use tribunal_engine::config::ConsumerConfig;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Duration;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ConsumerPlan;
 
 use super::operator::PROBES;
 use super::producer::most_records;
 use super::{Load, Members, room_for};
 use crate::evidence::history::{Read, Reset};
 use crate::run::cluster::Cluster;
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::plan::ConsumerPlan;
 
 /// How long one poll waits for records.
 const POLL: Duration = Duration::from_millis(500);

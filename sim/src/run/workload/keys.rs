@@ -4,8 +4,7 @@
 //! variates from monotone discrete distributions", 1996): no table of the keys, and about one draw a key.
 
 use tribunal_engine::rng::Rng;
-
-use crate::scenario::plan::{Keys, Skew};
+use tribunal_scenario::plan::{Keys, Skew};
 
 /// Draws keys, from 0.
 #[derive(Clone, Copy, Debug)]

@@ -6,12 +6,12 @@ use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::time::Duration;
 use tribunal_mirror::Flow;
 use tribunal_mirror_model::Shared;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{ConsumerPlan, MirrorPlan};
 
 use super::connector::run;
 use super::{Load, group};
 use crate::run::cluster::Cluster;
-use crate::scenario::Plan;
-use crate::scenario::plan::{ConsumerPlan, MirrorPlan};
 
 /// How long a supervisor waits before it starts the process again.
 const RESTART: Duration = Duration::from_secs(10);

@@ -23,12 +23,6 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use tribunal_engine::client::{Consumer, Producer};
-use tribunal_engine::config::TimestampType;
-use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
-use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Instant;
-
 pub use members::{Members, SlowWork};
 pub(super) use operator::read_logs;
 pub use operator::{
@@ -36,13 +30,18 @@ pub use operator::{
     probe, read_committed, read_connector, read_everything, read_stream, reassign, set_quotas,
 };
 pub use stream::Function;
+use tribunal_engine::client::{Consumer, Producer};
+use tribunal_engine::config::TimestampType;
+use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
+use tribunal_runtime::{SimHandle, SimPlatform};
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{ConnectorPlan, ConsumerPlan, ProducerPlan, StreamPlan, TopicPlan};
 pub(super) use unlimited::fault_without_load;
 
 use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Send, SendOutcome};
 use crate::run::cluster::{Cluster, Sampler};
-use crate::runtime::{SimHandle, SimPlatform};
-use crate::scenario::Plan;
-use crate::scenario::plan::{ConnectorPlan, ConsumerPlan, ProducerPlan, StreamPlan, TopicPlan};
 
 /// What all clients of a run share: the history they write, and when to stop.
 #[derive(Clone)]

@@ -3,10 +3,10 @@
 use futures_util::FutureExt as _;
 use futures_util::future::Either;
 use tribunal_engine::client::{Headers, Outcome, Producer, ProducerRecord, RecordMetadata, Transaction};
+use tribunal_runtime::SimPlatform;
 
 use super::Load;
 use crate::evidence::history::RecordId;
-use crate::runtime::SimPlatform;
 
 /// A record that the history has, and its client does not have yet.
 pub(super) struct Outgoing {

@@ -18,6 +18,9 @@ use tribunal_engine::id::Endpoint;
 use tribunal_engine::message::Acks;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant, Now, Timestamp};
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{Pace, ProducerPlan, TransactionPlan, config_of_writer};
 
 use super::arrivals::Arrivals;
 use super::keys::KeyChoice;
@@ -27,9 +30,6 @@ use super::unlimited::BURST;
 use super::{Load, Members};
 use crate::evidence::history::{OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, RecordId, SendOutcome, WAITED};
 use crate::run::cluster::Cluster;
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::plan::{Pace, ProducerPlan, TransactionPlan, config_of_writer};
 
 /// What a client does, the same after each of its boots.
 #[derive(Clone)]

@@ -10,15 +10,15 @@ use futures_util::future::{Either, LocalBoxFuture, select};
 use tribunal_engine::client::Kafka;
 use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::variant::ProtocolVariant;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::StreamPlan;
 use tribunal_stream_model::{Journal, Program, Recorder};
 use tribunal_streams::{Application, Config};
 
 use super::transactions::RESTART;
 use super::{Busy, Load, Members, operator};
 use crate::run::cluster::Cluster;
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::plan::StreamPlan;
 
 /// A user's async function. It starts its own clients, and runs until its process ends.
 pub type Function =

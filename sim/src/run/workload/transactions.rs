@@ -5,11 +5,11 @@ use std::ops::Range;
 use tribunal_engine::client::{ConsumedRecord, Outcome, ProducerRecord, Transaction};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::{Duration, Instant, Timestamp};
+use tribunal_runtime::SimPlatform;
 
 use super::Load;
 use super::outgoing::Outgoing;
 use crate::evidence::history::{RecordId, Send, SendOutcome, Transaction as Seen, TransactionEnd, key_bytes};
-use crate::runtime::SimPlatform;
 
 /// How long it takes until somebody starts a producer again that has lost its `transactional.id`.
 pub(super) const RESTART: Duration = Duration::from_secs(1);

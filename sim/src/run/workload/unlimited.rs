@@ -7,12 +7,12 @@
 use std::cell::Cell;
 
 use tribunal_engine::time::Duration;
-use tribunal_reports::format;
+use tribunal_results::format;
+use tribunal_scenario::limits::{UNLIMITED_BYTES_MAX, UNLIMITED_RECORDS_MAX, unlimited_max};
 
 use super::Load;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId};
-use crate::scenario::limits::{UNLIMITED_BYTES_MAX, UNLIMITED_RECORDS_MAX, unlimited_max};
 
 /// How long an application takes to send one record.
 pub(super) const SEND_TIME: Duration = Duration::from_micros(1);

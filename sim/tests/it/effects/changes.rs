@@ -1,8 +1,8 @@
 //! `alter-config`, `add-partitions`, and clients that restart with other settings.
 
 use tribunal_engine::event::Event;
-use tribunal_reports::artifact::Outcome;
-use tribunal_reports::headline;
+use tribunal_results::artifact::Outcome;
+use tribunal_results::headline;
 
 use super::{ORDERS, Ran, millis, ran};
 

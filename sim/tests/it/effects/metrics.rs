@@ -4,13 +4,14 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::metrics::Sensor;
 use tribunal_engine::record::batches;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::ExpectationStatus::{Met, NotMet};
-use tribunal_sim::evidence::metrics::Source;
-use tribunal_sim::scenario::metric::KafkaMetric::{
-    self, ActiveControllers, BytesInPerSec, BytesOutPerSec, CommitLatencyAvg, GroupLag, IsrShrinks,
+use tribunal_results::artifact::ExpectationStatus::{Met, NotMet};
+use tribunal_scenario::metric::KafkaMetric;
+use tribunal_scenario::metric::KafkaMetric::{
+    ActiveControllers, BytesInPerSec, BytesOutPerSec, CommitLatencyAvg, GroupLag, IsrShrinks,
     OfflinePartitions, RecordErrorRate, RecordSendRate, RecordsConsumedRate, RecordsLag, RequestLatencyAvg,
     UnderMinIsrPartitions, UnderReplicatedPartitions,
 };
+use tribunal_sim::evidence::metrics::Source;
 
 use super::{ORDERS, Ran, ran};
 

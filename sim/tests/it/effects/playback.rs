@@ -1,6 +1,6 @@
 //! What the step player and the grid of faults get from a run.
 
-use tribunal_reports::artifact::{BrokerState, Playback, PlaybackStep};
+use tribunal_results::artifact::{BrokerState, Playback, PlaybackStep};
 
 use super::{ORDERS, Ran, ran};
 

@@ -1,7 +1,7 @@
 //! `refuse`, `delay` and `drop-response`.
 
-use tribunal_reports::artifact::Outcome;
-use tribunal_reports::headline;
+use tribunal_results::artifact::Outcome;
+use tribunal_results::headline;
 use tribunal_sim::evidence::history::SendOutcome;
 
 use super::{ORDERS, Ran, millis, ran};

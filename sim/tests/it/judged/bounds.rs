@@ -1,8 +1,8 @@
 //! Bounds on latency, lag and outages: met only by a figure that the run can vouch for, and missed with a cause.
 
-use tribunal_reports::artifact::ExpectationStatus::{self, Inconclusive, Met, NotMet};
-use tribunal_reports::artifact::RunArtifact;
-use tribunal_reports::headline;
+use tribunal_results::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
+use tribunal_results::artifact::{ExpectationStatus, RunArtifact};
+use tribunal_results::headline;
 
 use super::{assert_says, judged};
 

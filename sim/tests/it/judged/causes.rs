@@ -1,6 +1,6 @@
 //! A fault allows only what it can have caused: it came in time, and it reached the place.
 
-use tribunal_reports::artifact::{ExpectationStatus, Outcome, StepKind};
+use tribunal_results::artifact::{ExpectationStatus, Outcome, StepKind};
 
 use super::{allowed_by, judged, verdict};
 

@@ -1,8 +1,8 @@
 //! Retention and compaction that come after a fault change nothing of what it did: the results are those of a log that keeps everything.
 
-use tribunal_reports::artifact::ExpectationStatus::{Met, NotMet};
-use tribunal_reports::artifact::Outcome::{self, Allowed, Broken, Held};
-use tribunal_reports::artifact::RunArtifact;
+use tribunal_results::artifact::ExpectationStatus::{Met, NotMet};
+use tribunal_results::artifact::Outcome::{Allowed, Broken, Held};
+use tribunal_results::artifact::{Outcome, RunArtifact};
 
 use super::bounds::{bounded, statuses};
 use super::{assert_says, judged, verdict};

@@ -1,7 +1,7 @@
 //! The first paragraph answers the question, and names each violation with its cause.
 
-use tribunal_reports::artifact::RunArtifact;
-use tribunal_reports::headline;
+use tribunal_results::artifact::RunArtifact;
+use tribunal_results::headline;
 
 use super::{assert_says, judged, quiet_but_for};
 

@@ -1,6 +1,6 @@
 //! Clients that use librdkafka run with its transaction protocol and its timeouts.
 
-use tribunal_reports::artifact::{Outcome, RunArtifact};
+use tribunal_results::artifact::{Outcome, RunArtifact};
 
 use super::{advice, allowed_by, assert_says, judged, setting_of_outage, verdict};
 

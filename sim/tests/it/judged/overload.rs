@@ -1,8 +1,8 @@
 //! Producers that send more than gets through: what still waits when a run ends is neither lost nor fast.
 
-use tribunal_reports::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
-use tribunal_reports::artifact::RunArtifact;
-use tribunal_reports::headline;
+use tribunal_results::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
+use tribunal_results::artifact::RunArtifact;
+use tribunal_results::headline;
 
 use super::assert_says;
 use super::bounds::{ALONE, bounded, statuses};

@@ -1,7 +1,7 @@
 //! Several sites: what a mirror copies, what is lost with a site, and what a failover costs.
 
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::SiteFigures;
+use tribunal_results::artifact::SiteFigures;
 
 use super::*;
 
@@ -46,7 +46,7 @@ fn the_rpo_is_the_difference_between_the_two_logs() {
     for faults in [LOSS.to_owned(), format!("{CUT}\n{LOSS}")] {
         let (scenario, warnings, campaign) =
             campaign_of(FILE, &[("[fault]", &format!("[fault]\n{faults}"))], &[3]);
-        let artifact = report::artifact(&scenario, &warnings, &campaign);
+        let artifact = report::artifact(&scenario, &warnings, &campaign, "test");
         let east = runner(&scenario.variants[0], 3);
         let (lost_at, west) =
             (east.faults.last().and_then(|fault| fault.began).expect("the loss"), &east.sites[0]);

@@ -1,7 +1,7 @@
 //! Followers that copy more slowly than producers write.
 
-use tribunal_reports::artifact::Outcome;
-use tribunal_reports::headline;
+use tribunal_results::artifact::Outcome;
+use tribunal_results::headline;
 
 use super::{assert_says, judged, verdict};
 

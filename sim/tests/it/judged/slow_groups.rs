@@ -1,7 +1,7 @@
 //! Groups that are still at work when a run ends: what they have not come to yet does not count as done.
 
-use tribunal_reports::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
-use tribunal_reports::artifact::RunArtifact;
+use tribunal_results::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
+use tribunal_results::artifact::RunArtifact;
 
 use super::bounds::{bounded, statuses};
 use super::{advice, assert_says};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_reports::artifact::Outcome::{self, Allowed, Broken, Held};
-use tribunal_reports::artifact::RunArtifact;
+use tribunal_results::artifact::Outcome::{Allowed, Broken, Held};
+use tribunal_results::artifact::{Outcome, RunArtifact};
 
 use super::{allowed_by, assert_says, campaign_of, judged, runner, verdict};
 

@@ -1,8 +1,9 @@
 //! Producers with `rate = "unlimited"`.
 
-use tribunal_reports::artifact::ExpectationStatus::{Met, NotMet};
-use tribunal_reports::artifact::{Outcome, RunArtifact, Throughput};
-use tribunal_reports::{format, headline, render};
+use tribunal_reports::render;
+use tribunal_results::artifact::ExpectationStatus::{Met, NotMet};
+use tribunal_results::artifact::{Outcome, RunArtifact, Throughput};
+use tribunal_results::{format, headline};
 
 use super::bounds::statuses;
 use super::{assert_says, judged, verdict};

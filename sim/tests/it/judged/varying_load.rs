@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use tribunal_reports::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
-use tribunal_reports::artifact::{Backlog, RunArtifact};
-use tribunal_reports::{headline, render};
+use tribunal_reports::render;
+use tribunal_results::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
+use tribunal_results::artifact::{Backlog, RunArtifact};
+use tribunal_results::headline;
+use tribunal_scenario::parse;
 use tribunal_sim::run::RunOutcome;
-use tribunal_sim::scenario::parse;
 
 use super::bounds::statuses;
 use super::{advice, assert_says, judged, runner};
@@ -60,7 +61,7 @@ fn a_peak_of_one_minute_leaves_1200_records_that_are_gone_two_minutes_later() {
     assert_eq!(Some(found.peak_lag), artifact.variants[0].figures.groups[0].max_lag);
     let said = headline(&artifact);
     assert_eq!(said.word, "HELD");
-    let time = tribunal_reports::format::duration(found.catch_up_ns.unwrap_or(0));
+    let time = tribunal_results::format::duration(found.catch_up_ns.unwrap_or(0));
     let sentence = format!(
         "The lag of group labels peaked at {} records, and the backlog was gone {time} after the peak (worst of 2 runs).",
         found.peak_lag

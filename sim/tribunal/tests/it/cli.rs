@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use expect_test::expect;
-use tribunal_reports::artifact::{ExpectationStatus, RunArtifact};
-use tribunal_reports::headline;
+use tribunal_results::artifact::{ExpectationStatus, RunArtifact};
+use tribunal_results::headline;
 
 fn home() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/cli")

@@ -36,3 +36,9 @@ pub(crate) fn refused(folder: &Path, command: &str) -> String {
     assert_eq!(problem.lines().count(), 1, "{problem}");
     problem
 }
+
+/// The text of a built-in scenario.
+pub(crate) fn lesson(name: &str) -> String {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../scenarios/{name}.toml"));
+    fs::read_to_string(file).expect("a lesson")
+}

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tribunal_sim::scenario::load;
+use tribunal_scenario::load;
 
 use crate::command::{done, folder};
 

@@ -3,9 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use tribunal_sim::scenario::library;
-
-use super::command::{done, folder, refused, tribunal};
+use crate::command::{done, folder, lesson, refused, tribunal};
 
 fn files(listed: &str) -> Vec<&str> {
     listed.lines().filter_map(|line| line.split(' ').next()).collect()
@@ -14,11 +12,22 @@ fn files(listed: &str) -> Vec<&str> {
 #[test]
 fn the_list_has_lessons_then_known_bugs_and_regressions_only_with_all() {
     let folder = folder("list");
-    let (regressions, others): (Vec<&str>, Vec<&str>) =
-        library::names().partition(|name| name.starts_with("regressions/"));
+    let names = |directory: &str| -> Vec<String> {
+        let files = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../../scenarios")
+            .join(directory)
+            .read_dir();
+        let files =
+            files.expect("a directory").map(|file| file.expect("an entry").file_name().display().to_string());
+        files.filter_map(|file| Some(format!("{directory}{}", file.strip_suffix(".toml")?))).collect()
+    };
+    let (regressions, others) = (names("regressions/"), [names(""), names("museum/")].concat());
     let listed = done(&folder, "list");
     let shown = files(&listed);
-    assert!(shown.len() == others.len() && others.iter().all(|name| shown.contains(name)), "{listed}");
+    assert!(
+        shown.len() == others.len() && others.iter().all(|name| shown.contains(&name.as_str())),
+        "{listed}"
+    );
     assert!(shown.is_sorted_by_key(|name| name.starts_with("museum/")), "{listed}");
     let hint = String::from_utf8(tribunal(&folder, "list").stderr).expect("text");
     assert_eq!(hint, format!("{} regressions not shown: add --all\n", regressions.len()));
@@ -28,8 +37,8 @@ fn the_list_has_lessons_then_known_bugs_and_regressions_only_with_all() {
 #[test]
 fn match_looks_at_file_name_hypothesis_and_tags_in_any_case() {
     let folder = folder("match");
-    let acks = library::text("acks").expect("of the library");
-    let other = library::text("eager-gap").expect("of the library");
+    let acks = lesson("acks");
+    let other = lesson("eager-gap");
     let other = other.replace("\nname = \"", "\nname = \"Billing ");
     let other = other.replace("\nhypothesis = \"", "\nhypothesis = \"Payroll ");
     fs::write(folder.join("one.toml"), acks).expect("written");
@@ -48,7 +57,7 @@ fn a_directory_that_is_named_is_listed_with_its_regressions() {
     let folder = folder("list-directory");
     fs::create_dir_all(folder.join("scenarios/regressions")).expect("a directory");
     for file in ["scenarios/z.toml", "scenarios/regressions/a.toml"] {
-        fs::write(folder.join(file), library::text("acks").expect("of the library")).expect("written");
+        fs::write(folder.join(file), lesson("acks")).expect("written");
     }
     assert_eq!(files(&done(&folder, "list")), ["scenarios/z.toml"]);
     assert_eq!(files(&done(&folder, "list scenarios")), ["scenarios/regressions/a.toml", "scenarios/z.toml"]);

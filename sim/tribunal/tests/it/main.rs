@@ -3,6 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "these tests run real processes")]
 
 mod anywhere;
+mod chance;
 mod cli;
 mod command;
 mod connect;
@@ -10,6 +11,7 @@ mod control;
 mod examples;
 mod explanations;
 mod headlines;
+mod imports;
 mod limits;
 mod listing;
 mod manual;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::command::{done, folder, refused, tribunal};
+use crate::command::{done, folder, lesson, refused, tribunal};
 
 const FILES: [&str; 4] = ["out/report.html", "out/run.json", "out/junit.xml", "more.xml"];
 
@@ -72,7 +72,7 @@ fn the_job_of_the_manual_runs_every_shard() {
     let tasks = job.split("--array=1-").nth(1).and_then(|rest| rest.lines().next()).expect("an array");
     // The scheduler's part is played by its variables, with a campaign of some seconds.
     let folder = folder("job");
-    let text = tribunal_sim::scenario::library::text("acks").expect("of the library");
+    let text = lesson("acks");
     fs::write(folder.join("payments.toml"), text).expect("written");
     fs::write(folder.join("shards.sh"), job.replace("1..1000", &format!("1..{tasks}"))).expect("written");
     let binary = Path::new(env!("CARGO_BIN_EXE_tribunal")).parent().expect("a folder").to_owned();
@@ -100,7 +100,7 @@ fn the_job_of_the_manual_runs_every_shard() {
 
 /// Writes with acks=1 are lost in seed 1, and the scenario expects none.
 fn failing(folder: &Path) {
-    let text = tribunal_sim::scenario::library::text("acks").expect("of the library");
+    let text = lesson("acks");
     let text = text.replace("expect = [", "expect = [{ that = \"holds no-acked-record-lost\" },");
     fs::write(folder.join("failing.toml"), text).expect("written");
 }
@@ -176,7 +176,7 @@ fn the_aws_batch_jobs_of_the_manual_limit_their_parallel_runs() {
     let page = fs::read_to_string(page).expect("a page of the manual");
     let jobs = page.split("'command=tribunal,").skip(1).filter_map(|rest| rest.split('\'').next());
     let folder = folder("aws-batch");
-    let text = tribunal_sim::scenario::library::text("acks").expect("of the library");
+    let text = lesson("acks");
     fs::write(folder.join("payments.toml"), text).expect("written");
     for job in jobs {
         assert!(job.contains(",--jobs,"), "{job}");

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use tribunal_sim::scenario::{Plan, parse};
+use tribunal_scenario::{Plan, parse};
 
 use crate::command::{done, folder, refused, tribunal};
 

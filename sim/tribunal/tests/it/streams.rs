@@ -219,7 +219,6 @@ fn a_source_that_may_not_be_read_stops_it_and_a_passing_error_is_reported() {
     block_on(within(Duration::from_secs(120), work)).expect("in time");
 }
 
-#[cfg(feature = "persistent")]
 #[test]
 fn stores_in_files_restore_nothing_after_a_restart_and_are_emptied_by_a_reset() {
     let directory = tempfile::tempdir().expect("a directory");

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use tribunal_reports::artifact::RunArtifact;
+use tribunal_results::artifact::RunArtifact;
 
 use crate::command::{done, folder, tribunal};
 

@@ -1,6 +1,6 @@
 //! What the terminal and `run.json` say about a backlog, and about a producer with an unlimited rate.
 
-use tribunal_reports::format;
+use tribunal_results::format;
 
 use crate::command::{done, folder};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::StepKind;
+use tribunal_results::artifact::StepKind;
 
 use super::first_sentence;
 use super::members::owns;

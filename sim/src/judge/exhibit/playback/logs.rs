@@ -6,7 +6,8 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{BrokerLane, BrokerState, PlaybackStep, RecordAtStep, ReplicaAtStep};
+use tribunal_results::artifact::{BrokerLane, BrokerState, PlaybackStep, RecordAtStep, ReplicaAtStep};
+use tribunal_scenario::Guarantee;
 
 use super::Found;
 use crate::checker::no_acked_record_lost::Lost;
@@ -14,7 +15,6 @@ use crate::evidence::view::{PartitionView, What};
 use crate::judge::chain::log_at;
 use crate::judge::promise::{self, Judgement};
 use crate::run::RunOutcome;
-use crate::scenario::Guarantee;
 
 /// Offsets that are drawn.
 const OFFSETS_MAX: usize = 10;

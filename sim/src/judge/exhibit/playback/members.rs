@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{MemberAtStep, PlaybackStep};
+use tribunal_results::artifact::{MemberAtStep, PlaybackStep};
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
 
 use crate::checker::group::Group;
 use crate::evidence::history::{MemberLife, Ownership};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
 
 /// Members that are drawn.
 const MEMBERS_MAX: usize = 8;

@@ -5,14 +5,14 @@ mod logs;
 mod members;
 
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{BrokerLane, Playback, PlaybackStep, StoryStep};
+use tribunal_results::artifact::{BrokerLane, Playback, PlaybackStep, StoryStep};
+use tribunal_scenario::Plan;
 
 use super::isr::shown_partitions;
 use crate::checker::group::{Group, groups};
 use crate::judge::chain::Losses;
 use crate::judge::promise::Judgement;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// What the rest of the exhibit has found already.
 pub(super) struct Found<'a> {

@@ -7,17 +7,16 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ProducerPlan;
 
 use super::super::{ON_ITS_WAY, Span};
 use super::Lag;
 use crate::checker::group::Group;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::plan::ProducerPlan;
 
 /// The backlogs of a group, in one run or in many.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Backlog {
     /// The largest lag during a backlog, in records.
     pub peak: u64,
@@ -107,8 +106,8 @@ fn peak(lag: &Lag, time: Span) -> (u64, Instant) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::LagStep;
     use super::*;
+    use crate::checker::group::lag::LagStep;
 
     fn at(seconds: u64) -> Instant {
         Instant::START.after(Duration::from_secs(seconds))

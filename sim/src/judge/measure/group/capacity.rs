@@ -9,6 +9,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::distribution::Distribution;
 
 use super::{Lag, moves};
 use crate::checker::FinishedRun;
@@ -16,8 +18,6 @@ use crate::checker::group::Group;
 use crate::checker::group::hindrance::open_transactions;
 use crate::evidence::history::{ProducerInfo, Send};
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::distribution::Distribution;
 
 /// How long a member that keeps up may work on the records of one poll.
 const POLL_MAX: Duration = Duration::from_secs(5);

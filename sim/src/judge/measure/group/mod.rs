@@ -32,16 +32,16 @@ pub use capacity::Overload;
 use serde::{Deserialize, Serialize};
 pub(super) use standstill::held_up_by_a_transaction;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::Commit;
 
 use super::pauses::Pauses;
 use super::{Latencies, Span};
 use crate::checker::Case;
-use crate::checker::group::lag::{Lag, LagStep};
+use crate::checker::group::lag::Lag;
 use crate::checker::group::{Group, groups};
 use crate::evidence::view::GroupView;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::plan::Commit;
 
 /// The figures of one group, in one run or in many.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]

@@ -7,6 +7,8 @@ use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::event::LeaveReason;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
 
 use super::GroupFigures;
 use crate::checker::group::Group;
@@ -14,8 +16,6 @@ use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{MemberLife, Ownership};
 use crate::judge::measure::strikes::stops_process;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
-use crate::scenario::action::Action;
 
 /// How long a member may take to close: it gives up its partitions first.
 const CLOSE_MAX: Duration = Duration::from_secs(30);

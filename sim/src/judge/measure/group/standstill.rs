@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
-use tribunal_reports::lasted;
+use tribunal_results::lasted;
+use tribunal_scenario::plan::{Commit, ConsumerPlan};
 
 use super::GroupFigures;
 use super::moves::{missed, session};
@@ -17,7 +18,6 @@ use crate::evidence::history::{Progress, TransactionEnd};
 use crate::judge::measure::Span;
 use crate::judge::measure::in_sync::steps;
 use crate::judge::measure::outage_setting::{Awaited, below_minimum};
-use crate::scenario::plan::{Commit, ConsumerPlan};
 
 /// What the others may take to end a rebalance once a dead member is counted out: two heartbeats of KIP-848.
 const WIND_UP: Duration = Duration::from_secs(10);

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use tribunal_engine::event::LeaveReason;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::Commit;
 
 use super::moves::idle_since;
 use super::{GroupFigures, cases};
@@ -25,7 +26,6 @@ use crate::evidence::view::Assigned;
 use crate::judge::measure::Span;
 use crate::judge::measure::pauses::Pauses;
 use crate::run::RunOutcome;
-use crate::scenario::plan::Commit;
 
 /// A commit that is answered sooner is part of the work.
 const STUCK: Duration = Duration::from_secs(1);

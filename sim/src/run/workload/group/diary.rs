@@ -12,12 +12,12 @@ use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_runtime::SimPlatform;
 
 use super::super::{Busy, Load};
 use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
-use crate::runtime::SimPlatform;
 
 /// Writes down one boot of a member. Clones write the same one.
 #[derive(Clone)]

@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use tribunal_engine::client::{Callback, Consumer, Offsets, RebalanceListener};
 use tribunal_engine::id::TopicPartition;
+use tribunal_runtime::SimPlatform;
 
 use super::commit;
 use super::diary::Diary;
-use crate::runtime::SimPlatform;
 
 /// The callbacks of one boot of a member.
 pub(super) struct Listener {

@@ -26,6 +26,10 @@ use tribunal_engine::id::{Endpoint, TopicPartition};
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::Duration;
 use tribunal_engine::variant::ProtocolVariant;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::distribution::Distribution;
+use tribunal_scenario::plan::{Commit, ConsumerPlan, GroupPlan};
 
 use self::diary::Diary;
 use self::listener::Listener;
@@ -34,10 +38,6 @@ use super::consumer::config_of;
 use super::transactions::RESTART;
 use super::{Busy, Load, Members};
 use crate::run::cluster::Cluster;
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::distribution::Distribution;
-use crate::scenario::plan::{Commit, ConsumerPlan, GroupPlan};
 
 /// How long one poll waits for records.
 const POLL: Duration = Duration::from_millis(500);

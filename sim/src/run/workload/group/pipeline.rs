@@ -17,6 +17,8 @@ use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::plan::{ConsumerPlan, OutputPlan, config_of_writer};
 
 use super::diary::Diary;
 use super::listener::Listener;
@@ -26,8 +28,6 @@ use crate::run::workload::DeathGuard;
 use crate::run::workload::outgoing::Outgoing;
 use crate::run::workload::producer::{rest_after_refusal, told};
 use crate::run::workload::transactions::Draft;
-use crate::runtime::SimPlatform;
-use crate::scenario::plan::{ConsumerPlan, OutputPlan, config_of_writer};
 
 /// What every boot of a member needs to write.
 #[derive(Clone)]

@@ -14,13 +14,13 @@ use tribunal_engine::id::{Endpoint, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Instant, Timestamp};
+use tribunal_runtime::{HostId, HostSettings, RuntimeSettings, SimPlatform, Simulation};
 
 use super::committed_behind;
 use super::diary::Diary;
 use super::listener::Listener;
 use crate::evidence::history::{CommitOutcome, MemberLife, Ownership, RecordId, Send, SendOutcome};
 use crate::run::workload::Load;
-use crate::runtime::{HostId, HostSettings, RuntimeSettings, SimPlatform, Simulation};
 
 const RECORD: RecordId = RecordId { producer: 0, sequence: 7 };
 

@@ -6,11 +6,11 @@ use tribunal_engine::id::TopicName;
 use tribunal_engine::message::{
     ConfigChange, ConfigChanges, ConfigOperation, ConfigResource, ConfigResourceType, MorePartitions,
 };
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::plan::{Alteration, Altered};
 
 use super::task::{LOOK_AGAIN, Progress, admin, run, run_long};
 use crate::run::cluster::Cluster;
-use crate::runtime::SimPlatform;
-use crate::scenario::plan::{Alteration, Altered};
 
 /// Changes settings, as `kafka-configs --alter` does.
 pub fn alter_config(cluster: &mut Cluster, Alteration { of, config }: &Alteration) -> Progress {

@@ -2,14 +2,14 @@
 
 use tribunal_capture_model::{FinalRead, number_of};
 use tribunal_engine::client::Kafka;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{ConnectorPlan, OPERATOR};
 
 use super::final_read::{POLL, all_ends, left_in};
 use super::task::{Progress, run_long};
 use crate::run::cluster::Cluster;
 use crate::run::workload::Load;
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::plan::{ConnectorPlan, OPERATOR};
 
 /// Reads them to the ends that they have now.
 pub fn read_connector(

@@ -10,14 +10,14 @@ use tribunal_engine::driver::{Clock, Platform};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Duration;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::OPERATOR;
 
 use super::task::{LOOK_AGAIN, Progress, admin, run_long};
 use crate::evidence::history::{CommittedRead, History};
 use crate::run::cluster::Cluster;
 use crate::run::workload::{Load, backlog};
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::plan::OPERATOR;
 
 /// So many groups are asked for their offsets one after the other. Each takes several round trips, in which all members go on polling.
 const GROUPS_IN_A_ROW: usize = 32;

@@ -7,12 +7,12 @@ use std::rc::Rc;
 use tribunal_engine::client::{ConsumedRecord, Kafka};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::plan::OPERATOR;
 
 use super::final_read::{POLL, all_ends, left_in};
 use super::task::{Progress, run_long};
 use crate::run::cluster::Cluster;
-use crate::runtime::SimPlatform;
-use crate::scenario::plan::OPERATOR;
 
 /// What was kept of each record.
 pub(in crate::run) type Kept<T> = Rc<RefCell<BTreeMap<TopicPartition, BTreeMap<Offset, T>>>>;

@@ -9,14 +9,6 @@ mod probe;
 mod streams;
 mod task;
 
-use tribunal_engine::client::Outcome;
-use tribunal_engine::driver::{Clock, Platform};
-use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
-use tribunal_engine::message::{
-    AlterPartitionReassignmentsResponse, AlteredQuota, ElectLeadersRequest, NewTopic, QuotaChange,
-    QuotaChanges, QuotaSubject, Reassignment,
-};
-
 pub use alter::{add_partitions, alter_config};
 pub use connectors::read_connector;
 pub use final_read::{committed_offsets, read_committed, read_everything};
@@ -26,12 +18,19 @@ pub use probe::probe;
 pub use streams::read_stream;
 pub(super) use streams::{time_results, write_input};
 pub use task::Progress;
+use tribunal_engine::client::Outcome;
+use tribunal_engine::driver::{Clock, Platform};
+use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
+use tribunal_engine::message::{
+    AlterPartitionReassignmentsResponse, AlteredQuota, ElectLeadersRequest, NewTopic, QuotaChange,
+    QuotaChanges, QuotaSubject, Reassignment,
+};
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::TopicPlan;
 
 use self::task::{LOOK_AGAIN, admin, run};
 use crate::run::cluster::Cluster;
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::plan::TopicPlan;
 
 /// The topics of a plan, as an operator asks for them.
 #[must_use]

@@ -6,14 +6,14 @@ use tribunal_engine::client::{Producer, ProducerRecord};
 use tribunal_engine::config::{ProducerConfig, Properties};
 use tribunal_engine::driver::{Clock, Platform};
 use tribunal_engine::message::Acks;
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
 
 use super::task::{Progress, run};
 use crate::evidence::history::{ProducerInfo, RECORD_ID_BYTES, RecordId, Send, SendOutcome, key_bytes};
 use crate::run::cluster::Cluster;
 use crate::run::workload::Load;
 use crate::run::workload::producer::outcome_of;
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
 
 /// Records the probe sends to each partition.
 pub(in crate::run::workload) const PROBES: usize = 3;

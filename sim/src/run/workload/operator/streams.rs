@@ -7,6 +7,9 @@ use tribunal_engine::client::{Consumer, Kafka, ProducerRecord};
 use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::{Duration, Timestamp};
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::Plan;
+use tribunal_scenario::plan::{OPERATOR, StreamPlan};
 use tribunal_stream_model::FinalRead;
 use tribunal_streams::RawRecord;
 
@@ -14,9 +17,6 @@ use super::final_read::{POLL, all_ends, left_in};
 use super::task::{Progress, run, run_long};
 use crate::run::cluster::Cluster;
 use crate::run::workload::Load;
-use crate::runtime::SimPlatform;
-use crate::scenario::Plan;
-use crate::scenario::plan::{OPERATOR, StreamPlan};
 
 /// Starts clients on the operator's host.
 fn starter(

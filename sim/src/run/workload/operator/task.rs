@@ -8,10 +8,10 @@ use tribunal_engine::config::{ProducerConfig, Properties};
 use tribunal_engine::id::Endpoint;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_runtime::SimPlatform;
+use tribunal_scenario::plan::OPERATOR;
 
 use crate::run::cluster::Cluster;
-use crate::runtime::SimPlatform;
-use crate::scenario::plan::OPERATOR;
 
 /// How long the operator waits before it asks again.
 pub(super) const LOOK_AGAIN: Duration = Duration::from_millis(100);

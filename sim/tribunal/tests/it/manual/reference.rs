@@ -3,10 +3,9 @@
 use expect_test::expect_file;
 use tribunal_engine::config::{KEYS, Scope};
 use tribunal_engine::variant::ProtocolVariant;
-use tribunal_sim::cli::limits;
-use tribunal_sim::scenario::action::TABLE as ACTIONS;
-use tribunal_sim::scenario::profile::PROFILES;
-use tribunal_sim::scenario::{Guarantee, codes, expr};
+use tribunal_scenario::action::TABLE as ACTIONS;
+use tribunal_scenario::profile::PROFILES;
+use tribunal_scenario::{Guarantee, codes, expr};
 
 use super::{read, root};
 
@@ -81,24 +80,6 @@ fn diagnostics() {
         .collect();
     let introduction = "The errors and warnings of `tribunal check`. `tribunal explain CODE` prints one, with its\n[limits](limits.md).";
     expect_page("diagnostics.md", "Diagnostics", introduction, &body);
-}
-
-#[test]
-fn limits() {
-    let rows = limits::all().into_iter().map(|limit| {
-        let keys: Vec<String> = limit.keys.iter().map(|key| code(key)).collect();
-        [limit.what.to_owned(), keys.join(", "), limit.max]
-    });
-    let body = format!(
-        "\n{}\n\
-         A file over its limit is rejected with exit code 2. Files must be regular files, with two exceptions: a scenario can come from\n\
-         standard input as `-`, and a report or a settings file for `serve` can be a pipe.\n\n\
-         Memory can run out before these limits. `tribunal check` estimates what one run takes, and a campaign also keeps a summary of\n\
-         each finished run. What a broker accepts from clients depends on its [settings](settings.md).\n",
-        table(["Limit", "Scenario keys", "At most"], rows)
-    );
-    let introduction = "The largest scenarios, files and requests that Tribunal accepts. `tribunal explain limits` prints them.";
-    expect_page("limits.md", "Limits", introduction, &body);
 }
 
 #[test]

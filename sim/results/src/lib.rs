@@ -1,0 +1,39 @@
+//! The results of a run, and what they say. It knows neither the engine nor the simulation.
+//!
+//! [`artifact`] is the data of `run.json`. [`headline`] gives the terminal and the report the same first sentences, [`mod@format`]
+//! the same numbers, and [`glossary`] the same words. Everything here is a pure function.
+//!
+//! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
+
+pub mod application;
+pub mod artifact;
+pub mod format;
+pub mod glossary;
+pub mod swarm;
+
+mod backlog;
+mod catch_up;
+mod comparison;
+mod connectors;
+mod costs;
+pub mod fault_grid;
+pub mod group_figures;
+pub mod headline;
+pub mod load_test;
+mod readers;
+mod sends;
+mod sites;
+mod streams;
+pub mod throughput;
+pub mod variant;
+mod violations;
+
+pub use backlog::heaped_up;
+pub use comparison::{ELIGIBLE_REPLICAS, much_longer, price_of};
+pub use fault_grid::{FaultCell, FaultGrid};
+pub use group_figures::{GROUP_FIGURES, GroupFigure};
+pub use headline::{Headline, failed_run, first_unmet, headline};
+pub use load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
+pub use readers::{lasted, price_of_shorter};
+pub use throughput::UNLIMITED_LATENCY;
+pub use variant::are_of_retention;

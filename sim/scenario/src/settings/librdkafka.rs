@@ -1,0 +1,73 @@
+//! What follows from a client's library: librdkafka has other defaults than the Java client, and another timeout for requests.
+
+use tribunal_engine::config::librdkafka::{SOCKET_TIMEOUT, fill_in};
+use tribunal_engine::config::{Key, Scope, key};
+use tribunal_settings::librdkafka::{marker, translate};
+
+use super::{Given, Written};
+use crate::codes;
+use crate::diagnostic::{Sink, Span, TextProblem};
+use crate::tree::{Entry, Kind};
+
+impl Given {
+    /// Gives the settings Kafka's names if they are librdkafka's, and returns whether they are.
+    pub(super) fn translate_librdkafka(&mut self, settings: &mut [Written], scope: Scope) -> bool {
+        let names: Vec<&str> = settings.iter().map(|setting| setting.entry.key.as_str()).collect();
+        let Some(first) = marker(&names) else { return false };
+        self.librdkafka.get_or_insert_with(|| settings[first].entry.clone());
+        for Written { entry, name, .. } in settings {
+            let (written, value) = (entry.key.clone(), entry.node.scalar().unwrap_or_default());
+            let (kafkas, meant) = translate(scope, &written, &value);
+            if meant != value {
+                entry.node.kind = Kind::Text { value: meant, start: None };
+            }
+            if kafkas != written {
+                kafkas.clone_into(&mut entry.key);
+                name.get_or_insert(written);
+            }
+        }
+        true
+    }
+
+    /// A transactional producer commits the offsets of `consumer`, so it is of the same library. `to` is where it is defined.
+    pub(crate) fn share_library(&mut self, consumer: &Given, to: Span) {
+        let inherited = || consumer.librdkafka.clone().map(|first| Entry { key_span: to, ..first });
+        self.librdkafka = self.librdkafka.take().or_else(inherited);
+    }
+
+    /// Whether the client's library has this setting.
+    pub(super) fn library_has(&self, key: &Key) -> bool {
+        match self.librdkafka {
+            Some(_) => (key.scope, key.name) != (Scope::Consumer, "request.timeout.ms"),
+            None => key.name != SOCKET_TIMEOUT,
+        }
+    }
+
+    /// Drops the settings that the client's library ignores, and adds its defaults.
+    pub(super) fn follow_library(&mut self, sink: &mut Sink<'_>, scope: Scope) {
+        let entries = std::mem::take(&mut self.entries).into_iter();
+        let (kept, ignored): (Vec<_>, Vec<_>) = entries.partition(|(key, _)| self.library_has(key));
+        self.entries = kept;
+        for (key, node) in ignored {
+            self.properties.remove(key.name);
+            let (library, instead) = match self.librdkafka {
+                Some(_) => ("librdkafka", SOCKET_TIMEOUT),
+                None => ("Java", "request.timeout.ms"),
+            };
+            let message = format!("`{}` has no effect in a {library} {scope}", key.name);
+            let problem = TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect");
+            sink.push(node.span, problem.help(format!("to limit the wait for a response, set `{instead}`")));
+        }
+        let Some(first) = &self.librdkafka else { return };
+        let unset = fill_in(scope, &mut self.properties);
+        if unset.is_empty() {
+            return;
+        }
+        self.entries.extend(unset.iter().filter_map(|name| Some((key(scope, name)?, first.node.clone()))));
+        self.defaults.extend(unset.iter().map(|name| ((*name).to_owned(), "librdkafka")));
+        let defaults: Vec<String> =
+            unset.iter().map(|name| format!("{name}={}", self.properties[*name])).collect();
+        let problem = TextProblem::new(codes::OTHER_NAME, 0..0, "unset settings use librdkafka's defaults");
+        sink.push(first.key_span, problem.label("a librdkafka client").help(defaults.join(", ")));
+    }
+}

@@ -1,0 +1,124 @@
+//! `[database.NAME]`: its tables and its transactions.
+
+use std::time::Duration;
+
+use tribunal_capture_model::{Mix, Workload};
+
+use super::check_name;
+use crate::diagnostic::{Sink, TextProblem};
+use crate::limits::{
+    TABLE_ROWS_MAX, TABLES_MAX, TRANSACTION_ROWS_MAX, TRANSACTIONS_PER_SECOND_MAX, WEIGHT_MAX,
+};
+use crate::read::Section;
+use crate::schema::Keys;
+use crate::tree::Kind;
+use crate::{codes, schema, units};
+
+const MIX_DEFAULT: Mix = Mix { insert: 50, update: 40, delete: 8, key_change: 2 };
+
+pub(super) fn workload(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Workload> {
+    section.check_keys(sink, schema::DATABASE);
+    for (key, line) in [("tables", "tables = { orders = 1000 }"), ("rate", "rate = \"40/s\"")] {
+        if section.entry(key).is_none() {
+            section.missing(sink, key, line);
+        }
+    }
+    let tables = within(sink, section, "tables", None, tables);
+    let (interval, rows) = (interval(sink, section), rows(sink, section));
+    let mix = section
+        .entry("mix")
+        .map_or(Some(MIX_DEFAULT), |_| within(sink, section, "mix", Some(schema::MIX), mix));
+    let rollback = section.entry("rollback").map_or(Some(0), |_| share(sink, section, "rollback"));
+    let long = section
+        .entry("long")
+        .map_or(Some((0, Duration::ZERO)), |_| within(sink, section, "long", Some(schema::LONG), long));
+    Some(Workload {
+        tables: tables?,
+        interval: interval?,
+        rows: rows?,
+        mix: mix?,
+        rollback: rollback?,
+        long: long?,
+    })
+}
+
+/// Reads the table that a key has.
+fn within<T>(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    key: &str,
+    keys: Option<&Keys>,
+    read: fn(&mut Sink<'_>, &Section<'_>) -> Option<T>,
+) -> Option<T> {
+    let (entry, path) = (section.table(sink, key)?, section.path_of(key));
+    let inner = Section { path: &path, table: entry.node.table()?, head: entry.key_span };
+    keys.into_iter().for_each(|keys| inner.check_keys(sink, keys));
+    read(sink, &inner)
+}
+
+fn out_of_range<T>(sink: &mut Sink<'_>, section: &Section<'_>, key: &str, message: String) -> Option<T> {
+    let span = section.node(key).map_or(section.head, |node| node.span);
+    sink.push(span, TextProblem::new(codes::BAD_RANGE, 0..0, message).label("out of range"));
+    None
+}
+
+fn tables(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Vec<(String, u32)>> {
+    let entries = &section.table.entries;
+    if !(1..=TABLES_MAX).contains(&entries.len()) {
+        return out_of_range(sink, section, "", format!("a database has 1 to {TABLES_MAX} tables"));
+    }
+    let tables = entries.iter().map(|entry| {
+        check_name(sink, entry, "a table");
+        Some((entry.key.clone(), section.integer(sink, &entry.key, 0, TABLE_ROWS_MAX)?.try_into().ok()?))
+    });
+    tables.collect::<Vec<_>>().into_iter().collect()
+}
+
+fn interval(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Duration> {
+    let rate = section.quantity(sink, "rate", "a rate", ["/s", "/m"], units::rate)?;
+    if rate.records == 0 || rate.per_second() > f64::from(TRANSACTIONS_PER_SECOND_MAX) {
+        let message = format!(
+            "a database has more than 0 and at most {TRANSACTIONS_PER_SECOND_MAX} transactions a second"
+        );
+        return out_of_range(sink, section, "rate", message);
+    }
+    Some(rate.interval())
+}
+
+fn rows(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<(u32, u32)> {
+    match section.node("rows").map(|node| &node.kind) {
+        None => Some((1, 1)),
+        Some(Kind::Integer(_)) => {
+            let rows = section.integer(sink, "rows", 1, TRANSACTION_ROWS_MAX.into())?.try_into().ok()?;
+            Some((rows, rows))
+        }
+        Some(_) => {
+            let (text, node) = section.text(sink, "rows")?;
+            units::range(text, |one| units::whole(one, 1, TRANSACTION_ROWS_MAX))
+                .map_err(|problem| sink.text(node, problem))
+                .ok()
+        }
+    }
+}
+
+fn mix(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Mix> {
+    let [insert, update, delete, key_change] = ["insert", "update", "delete", "key-change"].map(|key| {
+        section.entry(key).map_or(Some(0), |_| section.integer(sink, key, 0, WEIGHT_MAX)?.try_into().ok())
+    });
+    let mix = Mix { insert: insert?, update: update?, delete: delete?, key_change: key_change? };
+    if mix == (Mix { insert: 0, update: 0, delete: 0, key_change: 0 }) {
+        return out_of_range(sink, section, "", "`mix` needs a weight above 0".to_owned());
+    }
+    Some(mix)
+}
+
+fn share(sink: &mut Sink<'_>, section: &Section<'_>, key: &str) -> Option<u32> {
+    section.quantity(sink, key, "a percentage", ["%", "%"], units::share_or_none).map(units::millionths)
+}
+
+fn long(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<(u32, Duration)> {
+    for key in schema::LONG.built.iter().filter(|key| section.entry(key).is_none()) {
+        section.missing(sink, key, "long = { share = \"1%\", for = \"5s\" }");
+    }
+    share(sink, section, "share").zip(section.duration(sink, "for"))
+}

@@ -1,0 +1,233 @@
+//! `[fault.X]`: its keys, and what faults mean together.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::load::Load;
+use super::refer::Names;
+use super::{Site, after, alter, check_name, operate, strike, trigger};
+use crate::action::Action;
+use crate::diagnostic::{Sink, Span, TextProblem};
+use crate::limits::ADDED_MAX;
+use crate::plan::{ClusterPlan, FaultPlan, Moment, RunSettings, Strike, Trigger};
+use crate::read::Section;
+use crate::target::Target;
+use crate::units::show;
+use crate::{codes, schema, units};
+
+/// Everything a fault is read with.
+pub(super) struct Context<'a> {
+    /// Those of its site.
+    names: &'a Names<'a>,
+    /// Those of all sites.
+    pub(super) everywhere: &'a Names<'a>,
+    pub(super) run: Option<&'a RunSettings>,
+    cluster: Option<&'a ClusterPlan>,
+    load: &'a Load,
+    /// Names of every fault of the file, right or wrong.
+    pub(super) faults: &'a [String],
+}
+
+pub(super) fn faults(
+    sink: &mut Sink<'_>,
+    top: &Section<'_>,
+    (sites, all_tables): (&[Site], &Load),
+    site_of: &dyn Fn(&str) -> usize,
+    run: Option<&RunSettings>,
+) -> Vec<FaultPlan> {
+    let entries = top.objects(sink, "fault");
+    let names: Vec<Names<'_>> = sites
+        .iter()
+        .map(|site| Names::of(site.cluster.as_ref(), &site.load, alter::grown(&entries)))
+        .collect();
+    let everywhere = Names::of(None, all_tables, alter::grown(&entries));
+    let all: Vec<String> = entries.iter().map(|entry| entry.key.clone()).collect();
+    let (mut faults, mut heads) = (Vec::new(), Vec::new());
+    for entry in entries {
+        check_name(sink, entry, "a fault");
+        let Some(table) = entry.node.table() else { continue };
+        let path = format!("fault.{}", entry.key);
+        let section = Section { path: &path, table, head: entry.key_span };
+        heads.push((entry.key.clone(), entry.key_span));
+        let (names, Site { cluster, load, .. }) = (&names[site_of(&entry.key)], &sites[site_of(&entry.key)]);
+        let context =
+            Context { names, everywhere: &everywhere, run, cluster: cluster.as_ref(), load, faults: &all };
+        faults.extend(fault(sink, &section, &entry.key, &context));
+    }
+    for (site, names) in names.iter().enumerate() {
+        let own: Vec<FaultPlan> =
+            faults.iter().filter(|fault| site_of(&fault.name) == site).cloned().collect();
+        operate::enough_brokers_at_first(sink, &own, names, &heads);
+    }
+    after::check(sink, &faults, &heads, run);
+    faults
+}
+
+fn fault(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, context: &Context<'_>) -> Option<FaultPlan> {
+    section.check_keys(sink, schema::FAULT);
+    let trigger = trigger::trigger(sink, section, context);
+    let chance = match section.entry("chance") {
+        Some(_) => section.quantity(sink, "chance", "a percentage", ["%", "%"], units::share),
+        None => Some(1.0),
+    };
+    let optional = section.boolean(sink, "optional").unwrap_or(false);
+    let strikes = strike::strikes(sink, section, context.names);
+    if let (Some(strikes), Some(run)) = (&strikes, context.run) {
+        too_long(sink, section, trigger.as_ref(), strikes, run);
+        late_turns(sink, section, trigger.as_ref(), strikes, context);
+    }
+    if let (Some(strikes), Some(cluster)) = (&strikes, context.cluster) {
+        hasty_restart(sink, section, strikes, cluster);
+    }
+    let line = sink.lines.line(section.head.start);
+    Some(FaultPlan {
+        name: name.to_owned(),
+        line,
+        trigger: trigger?,
+        chance: chance?,
+        strikes: strikes?,
+        optional,
+    })
+}
+
+fn too_long(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    trigger: Option<&Trigger>,
+    strikes: &[Strike],
+    run: &RunSettings,
+) {
+    let Some(from) = trigger.map(trigger::earliest) else { return };
+    let ends = |strike: &Strike| strike.duration.map(|lasts| from + lasts.min);
+    let end = strikes.iter().filter_map(ends).max();
+    let node = section.node("for").or_else(|| section.node("pick"));
+    let (Some(end), Some(node)) = (end, node) else { return };
+    if from < run.duration && end > run.duration {
+        let message = format!(
+            "`{}` lasts until {}, but the load ends after {}",
+            section.path,
+            show(end),
+            show(run.duration)
+        );
+        let problem = TextProblem::new(codes::TOO_LONG_FAULT, 0..0, message).label("outlasts the run");
+        sink.push(
+            node.span,
+            problem.help("all faults end with the load; omit `for` if that is what you want"),
+        );
+    }
+}
+
+/// A `stagger` with which the last targets are never struck.
+fn late_turns(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    trigger: Option<&Trigger>,
+    strikes: &[Strike],
+    context: &Context<'_>,
+) {
+    let last_turn = |strike: &Strike| {
+        // Targets may name the same machine, so only the largest counts, or the brokers that are named by their ids.
+        let targets = || strike.targets.0.iter();
+        let named: BTreeSet<_> = targets()
+            .filter_map(|target| if let Target::Broker(id) = target { Some(id) } else { None })
+            .collect();
+        let machines = targets()
+            .filter_map(|target| machines(target, context))
+            .chain(u32::try_from(named.len()))
+            .max()?;
+        Some((strike.stagger?.min.saturating_mul(machines.saturating_sub(1)), machines))
+    };
+    let Some((after, machines)) = strikes.iter().filter_map(last_turn).max() else { return };
+    let node = section.node("stagger").or_else(|| section.node("pick"));
+    let (Some(from), Some(run), Some(node)) = (trigger.map(trigger::earliest), context.run, node) else {
+        return;
+    };
+    let last = from.saturating_add(after);
+    if from < run.duration && run.duration <= last {
+        let (path, last, end) = (section.path, show(last), show(run.duration));
+        let message = format!(
+            "`{path}` reaches the last of its {machines} targets after {last}, but the load ends after {end}"
+        );
+        let problem = TextProblem::new(codes::TOO_LONG_FAULT, 0..0, message).label("outlasts the run");
+        sink.push(
+            node.span,
+            problem
+                .help("no fault fires after the load ends; shorten `stagger`, or raise `duration` in [run]"),
+        );
+    }
+}
+
+/// How many machines a target is, if that does not depend on the run.
+fn machines(target: &Target, Context { cluster, load, .. }: &Context<'_>) -> Option<u32> {
+    match target {
+        Target::AllBrokers => cluster.map(|cluster| cluster.brokers.into()),
+        Target::AllControllers => cluster.map(|cluster| cluster.controllers.into()),
+        Target::Producer(name) => Some(load.producers.iter().find(|table| table.name == *name)?.count),
+        Target::Worker(_) | Target::Database(_) | Target::Mirror(_) => Some(1),
+        Target::Stream(name) => Some(load.streams.iter().find(|table| table.name == *name)?.instances),
+        Target::Consumer(name) => {
+            Some(load.consumers.iter().find(|table| table.name == *name)?.group.as_ref()?.members)
+        }
+        _ => None,
+    }
+}
+
+/// Restarts that look as if one broker were back before the next one stops, and it is not.
+fn hasty_restart(sink: &mut Sink<'_>, section: &Section<'_>, strikes: &[Strike], cluster: &ClusterPlan) {
+    let away = cluster.config.broker_heartbeat_interval + cluster.config.broker_session_timeout;
+    let is_hasty = |strike: &Strike| {
+        let is_of_brokers = |target: &Target| {
+            !target.is_client()
+                && !matches!(
+                    target.base(),
+                    Target::Controller | Target::AllControllers | Target::OneController(_)
+                )
+        };
+        let stopped = strike.duration.map(|lasts| lasts.max).unwrap_or_default();
+        strike.action == Action::Restart
+            && cluster.brokers > 1
+            && strike.targets.0.iter().all(is_of_brokers)
+            && strike.stagger.is_some_and(|stagger| stopped < stagger.min && stagger.min < away)
+    };
+    let node = section.node("stagger").or_else(|| section.node("pick"));
+    if let Some(node) = node.filter(|_| strikes.iter().any(is_hasty)) {
+        let message = format!("`{}` stops the next broker before the previous one is back", section.path);
+        let label = format!("each is offline for {}, however short `for` is", show(away));
+        let enough = show(away + Duration::from_secs(1));
+        let help =
+            format!("a broker rejoins only after its old session expires: write stagger = \"{enough}\"");
+        sink.push(node.span, TextProblem::new(codes::HASTY_RESTART, 0..0, message).label(label).help(help));
+    }
+}
+
+/// Notes that the fault at `span` can never fire.
+pub(super) fn never_fires(sink: &mut Sink<'_>, path: &str, span: Span, at: Duration, load: Duration) {
+    let (at, duration) = (show(at), show(load));
+    let message = format!("`{path}` cannot fire: the load ends after {duration}");
+    let problem = TextProblem::new(codes::NEVER_FIRES, 0..0, message).label(format!("not before {at}"));
+    sink.push(span, problem.help("fire earlier, or raise `duration` in [run]"));
+}
+
+/// Most members that the faults add to each group.
+pub(super) fn added_members(faults: &[FaultPlan], consumer: &str, load: Duration) -> u32 {
+    let adds = |fault: &&FaultPlan| fault.strikes.iter().any(|strike| strike.adds_member_of(consumer));
+    let firings = faults.iter().filter(adds).map(|fault| firings_max(fault, faults, load, faults.len()));
+    firings.fold(0, u32::saturating_add).min(ADDED_MAX)
+}
+
+/// Most times a fault can fire in one run; `depth` faults may wait for each other.
+fn firings_max(fault: &FaultPlan, faults: &[FaultPlan], load: Duration, depth: usize) -> u32 {
+    match &fault.trigger {
+        Trigger::At(_) | Trigger::When(_) | Trigger::After { moment: Moment::First, .. } => 1,
+        Trigger::After { fault: other, .. } => {
+            // In a circle, which is refused elsewhere, the depth ends it.
+            let other = faults.iter().find(|known| known.name == *other).zip(depth.checked_sub(1));
+            other.map_or(1, |(other, depth)| firings_max(other, faults, load, depth))
+        }
+        Trigger::Every { gap, from, until, times } => {
+            let time = until.unwrap_or(load).min(load).saturating_sub(from.unwrap_or_default());
+            let gaps = time.as_nanos() / gap.min.as_nanos().max(1);
+            u32::try_from(gaps).unwrap_or(u32::MAX).saturating_add(1).min(times.unwrap_or(u32::MAX))
+        }
+    }
+}

@@ -1,0 +1,302 @@
+//! From the tree of a file to validated plans, noting every problem on the way.
+//!
+//! The parts that do not vary (`run`, `expect`, the matrix itself) are read once; the cluster, the load and the
+//! faults are read once for each variant, and a problem that several variants share is noted once.
+
+pub(super) mod action;
+mod after;
+pub(super) mod alter;
+mod cluster;
+mod connector;
+mod content;
+mod database;
+pub(super) mod disk;
+mod fault;
+mod group;
+mod hosts;
+mod keys;
+mod lint;
+mod load;
+pub(super) mod machine;
+pub(super) mod operate;
+mod racks;
+mod rate;
+mod refer;
+pub(super) mod request;
+mod run;
+pub(super) mod sites;
+mod steps;
+mod stream;
+mod stream_topics;
+mod strike;
+mod topic;
+mod transaction;
+mod trigger;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+pub(super) use refer::Names;
+pub use trigger::moment;
+
+use super::diagnostic::{Sink, Span, TextProblem};
+use super::expect::Expectation;
+use super::limits::NAME_MAX;
+use super::matrix::Matrix;
+use super::plan::{Axis, ClusterPlan, FORMAT, FaultPlan, Leeway, Plan, RunSettings, Scenario, Setting};
+use super::read::Section;
+use super::tree::{Entry, Kind, Node, Table};
+use super::{codes, schema};
+
+/// Where things of a plan stand in the file, by their path such as `topic.orders.config.min.insync.replicas`.
+pub(super) type Marks = BTreeMap<String, Span>;
+
+/// Reads the whole file. Without errors in `sink` the answer is a scenario.
+pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, source: &str) -> Option<Scenario> {
+    let top = Section { path: "", table: root, head: Span::default() };
+    if root.entries.is_empty() && !sink.has_errors() {
+        empty(sink);
+        return None;
+    }
+    format(sink, &top);
+    top.check_keys(sink, schema::TOP);
+    let name = top.text(sink, "name").map(|(name, _)| printable(name));
+    if top.entry("name").is_none() {
+        top.missing(sink, "name", "name = \"What happens when the leader dies\"");
+    }
+    let hypothesis = top.text(sink, "hypothesis").map(|(text, _)| printable(text));
+    let tags =
+        top.texts(sink, "tags").unwrap_or_default().into_iter().map(|(tag, _)| printable(tag)).collect();
+    for key in ["run", "expect"] {
+        no_references(sink, key, top.node(key));
+    }
+    let run = run::settings(sink, &top);
+    let matrix = Matrix::read(sink, &top);
+    let expectations = run::expectations(sink, &top, &matrix);
+    let variants: Vec<(Plan, Vec<Marks>)> = matrix
+        .combinations
+        .iter()
+        .filter_map(|values| plan(sink, root, &matrix, values, run.as_ref()))
+        .collect();
+    let expectations = refer::expectations(sink, expectations, &variants);
+    if !sink.has_errors() {
+        let sites =
+            variants.iter().flat_map(|(plan, marks)| plan.each_site().cloned().zip(marks.iter().cloned()));
+        lint::plans(sink, &sites.collect::<Vec<_>>());
+    }
+    let axes = axes(sink, &matrix);
+    let mut scenario = Scenario {
+        name: name?,
+        hypothesis,
+        tags,
+        source: source.to_owned(),
+        file_name: file_name.to_owned(),
+        format: FORMAT,
+        run: run?,
+        axes,
+        variants: variants.into_iter().map(|(plan, _)| with_expectations(plan, &expectations)).collect(),
+        expectations,
+    };
+    run::choose_network(sink, &top, &mut scenario);
+    Some(scenario)
+}
+
+fn empty(sink: &mut Sink<'_>) {
+    let problem = TextProblem::new(codes::MISSING, 0..0, "the scenario is empty").label("nothing here");
+    let help = "a scenario has at least format = 1, name = \"...\", [run] with a duration, a [topic.NAME] \
+        and a [producer.NAME]; docs/scenario-format.md shows how to write one";
+    sink.push(Span::default(), problem.help(help));
+}
+
+fn format(sink: &mut Sink<'_>, top: &Section<'_>) {
+    let Some(node) = top.node("format") else {
+        return top.missing(sink, "format", "format = 1");
+    };
+    match node.kind {
+        Kind::Integer(Some(number)) if number == i64::from(FORMAT) => {}
+        Kind::Integer(number) => {
+            let shown = number.map_or("this".to_owned(), |number| number.to_string());
+            let message = format!("format {shown} is not supported by this version");
+            let problem =
+                TextProblem::new(codes::FORMAT, 0..0, message).label(format!("this version reads {FORMAT}"));
+            sink.push(
+                node.span,
+                problem.help(format!("write `format = {FORMAT}`, or get a version that reads it")),
+            );
+        }
+        _ => sink.wrong_type(node, "format", "a whole number without quotes"),
+    }
+}
+
+/// The cluster and the load of one site, or of a scenario without sites.
+struct Site {
+    /// The file as it sees it.
+    file: Table,
+    cluster: Option<ClusterPlan>,
+    protocol: cluster::Protocol,
+    settings: Vec<Setting>,
+    load: load::Load,
+    marks: Marks,
+}
+
+fn section_of(file: &Table) -> Section<'_> {
+    Section { path: "", table: file, head: Span { start: 0, end: 0 } }
+}
+
+impl Site {
+    fn read(sink: &mut Sink<'_>, file: Table, run: Option<&RunSettings>) -> Site {
+        let (top, mut marks) = (section_of(&file), Marks::new());
+        let (mut cluster, protocol, mut settings) = cluster::cluster(sink, &top, &mut marks);
+        let load = load::load(sink, &top, &cluster, run.map(|run| run.duration), &mut marks, &mut settings);
+        if let Some(cluster) = &mut cluster {
+            racks::of_clients(sink, &top, &load, cluster);
+        }
+        Site { file, cluster, protocol, settings, load, marks }
+    }
+
+    /// Counts the clients that faults add, and checks the names of all.
+    fn add_clients(&mut self, sink: &mut Sink<'_>, faults: &[FaultPlan], duration: Duration) {
+        for consumer in &mut self.load.consumers {
+            if let Some(group) = &mut consumer.group {
+                group.added_max = fault::added_members(faults, &consumer.name, duration);
+            }
+        }
+        for stream in &mut self.load.streams {
+            stream.added_max = fault::added_members(faults, &stream.name, duration);
+        }
+        hosts::check(sink, &section_of(&self.file), &self.load);
+        group::one_table_each(sink, &section_of(&self.file), &self.load.consumers);
+    }
+}
+
+/// The plan of a variant, and the marks of each of its sites.
+fn plan(
+    sink: &mut Sink<'_>,
+    root: &Table,
+    matrix: &Matrix<'_>,
+    values: &[usize],
+    run: Option<&RunSettings>,
+) -> Option<(Plan, Vec<Marks>)> {
+    let file = matrix.materialize(sink, root, values);
+    let top = section_of(&file);
+    let (names, files) = sites::split(sink, &top);
+    let mut sites: Vec<Site> = files.into_iter().map(|file| Site::read(sink, file, run)).collect();
+    let shared = sites::shared(sink, &top, names, &mut sites, run);
+    let duration = run.map(|run| run.duration).unwrap_or_default();
+    sites.iter_mut().for_each(|site| site.add_clients(sink, &shared.faults, duration));
+    // A table with an error is missing in the plan, and expectations that name it would be called wrong, too.
+    let fault_tables = top.node("fault").and_then(Node::table).map_or(0, |table| table.entries.len());
+    if sink.has_errors()
+        && (shared.faults.len() < fault_tables || sites.iter().any(|site| site.load.lacks_tables()))
+    {
+        return None;
+    }
+    let axis_values: BTreeMap<String, String> = matrix
+        .axes
+        .iter()
+        .zip(values)
+        .map(|(axis, value)| (axis.name.to_string(), axis.values[*value].0.clone()))
+        .collect();
+    let label: Vec<String> =
+        matrix.axes.iter().map(|axis| format!("{}={}", axis.name, axis_values[&*axis.name])).collect();
+    let of_site = |(own, Site { file, cluster, protocol, settings, load, marks }): (usize, Site)| {
+        let (faults, sites) = shared.for_site(own);
+        let mut plan = Plan {
+            label: label.join(", "),
+            axis_values: axis_values.clone(),
+            run: run?.clone(),
+            cluster: cluster?,
+            topics: load.topics,
+            producers: load.producers,
+            consumers: load.consumers,
+            streams: load.streams,
+            connectors: load.connectors,
+            faults,
+            expectations: Vec::new(),
+            protocol: protocol.1,
+            protocol_name: protocol.0,
+            settings,
+            leeway: Leeway::default(),
+            sites,
+        };
+        plan.leeway = plan.leeway_for_faults();
+        transaction::protocol(sink, &section_of(&file), &mut plan, &marks);
+        stream_topics::check(sink, &plan, &marks);
+        connector::check(sink, &plan, &marks);
+        Some((plan, marks))
+    };
+    let (mut plans, marks): (Vec<Plan>, Vec<Marks>) =
+        sites.into_iter().enumerate().map(of_site).collect::<Option<_>>()?;
+    let first = plans.remove(0);
+    Some((shared.join(first, plans), marks))
+}
+
+/// A text for people, with control characters as text: on a terminal they would act.
+fn printable(text: &str) -> String {
+    let shown = |c: char| match c {
+        c if c.is_control() && c != '\n' => c.escape_default().collect(),
+        c => c.to_string(),
+    };
+    text.chars().map(shown).collect::<String>()
+}
+
+fn with_expectations(mut plan: Plan, expectations: &[Expectation]) -> Plan {
+    plan.expectations = expectations
+        .iter()
+        .enumerate()
+        .filter(|(_, expectation)| expectation.applies_to(&plan.axis_values))
+        .map(|(index, _)| index)
+        .collect();
+    plan
+}
+
+fn axes(sink: &Sink<'_>, matrix: &Matrix<'_>) -> Vec<Axis> {
+    matrix
+        .axes
+        .iter()
+        .map(|axis| Axis {
+            name: axis.name.to_string(),
+            values: axis.values.iter().map(|(value, _)| value.clone()).collect(),
+            line: sink.lines.line(axis.span.start),
+        })
+        .collect()
+}
+
+/// Notes `${...}` where nothing varies.
+fn no_references(sink: &mut Sink<'_>, key: &str, node: Option<&Node>) {
+    match node.map(|node| (&node.kind, node.span)) {
+        Some((Kind::Text { value, .. }, span)) if value.contains("${") => {
+            let message = format!("`{key}` is the same for every variant, so it cannot use `${{...}}`");
+            let problem = TextProblem::new(codes::BAD_REFERENCE, 0..0, message).label("a reference");
+            sink.push(
+                span,
+                match key {
+                    "expect" => {
+                        problem.help("to limit an expectation to some variants, use `on = { axis = value }`")
+                    }
+                    _ => problem.help("variants share their duration and seeds so that they can be compared"),
+                },
+            );
+        }
+        Some((Kind::Array(nodes), _)) => nodes.iter().for_each(|node| no_references(sink, key, Some(node))),
+        Some((Kind::Table(table), _)) => {
+            table.entries.iter().for_each(|entry| no_references(sink, key, Some(&entry.node)));
+        }
+        _ => {}
+    }
+}
+
+/// Notes a name that a target or an expression could not be written with.
+pub(super) fn check_name(sink: &mut Sink<'_>, entry: &Entry, what: &str) -> bool {
+    let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+    let good = !entry.key.is_empty() && entry.key.len() <= NAME_MAX && entry.key.chars().all(legal);
+    if !good {
+        let message = format!("`{}` cannot be the name of {what}", super::tree::shorten(&entry.key));
+        let problem = TextProblem::new(codes::BAD_NAME, 0..0, message).label("not a name");
+        sink.push(
+            entry.key_span,
+            problem.help(format!("names have 1 to {NAME_MAX} letters, digits, `-` and `_`")),
+        );
+    }
+    good
+}

@@ -1,0 +1,48 @@
+//! `tribunal serve --control`.
+
+use std::io;
+use std::net::SocketAddr;
+
+use tokio::sync::mpsc::unbounded_channel;
+use tribunal_engine::client::block_on;
+use tribunal_serve::ClusterPlan;
+use tribunal_sim::campaign::verdict::Exit;
+use tribunal_stage::{Options, Stage, http};
+use tribunal_try::faults::Control;
+
+use super::Streams;
+
+/// Serves until it is told to stop. Its data is temporary, so nothing is flushed.
+pub(super) fn serve(
+    plan: &ClusterPlan,
+    options: Options,
+    (port, metrics): (u16, Option<SocketAddr>),
+    while_stdin: bool,
+    streams: &mut Streams<'_>,
+) -> io::Result<Exit> {
+    let (stop, mut stopped) = unbounded_channel();
+    super::serve::on_end(while_stdin, move || stop.send(()).is_ok())?;
+    block_on(async {
+        let stage = Stage::start(plan, options).await.map_err(io::Error::other)?;
+        let served = async {
+            let control = Control::new(&stage);
+            let port =
+                http::serve(port, async move |call| control.respond(call).await).await.map_err(|error| {
+                    io::Error::other(format!(
+                        "cannot listen on port {port}: {error}; give --control a free port, or 0"
+                    ))
+                })?;
+            let metrics =
+                metrics.map(|address| format!("metrics: http://{address}/metrics\n")).unwrap_or_default();
+            streams.show(&format!(
+                "ready: bootstrap.servers={}\ncontrol: http://127.0.0.1:{port}\n{metrics}",
+                stage.bootstrap(0)
+            ))?;
+            stopped.recv().await;
+            Ok(Exit::Met)
+        };
+        let served = served.await;
+        stage.close();
+        served
+    })
+}

@@ -1,0 +1,200 @@
+//! What a campaign will take, before it runs: whoever forgot a zero wants to hear it now and not in an hour.
+//!
+//! The constants were measured on one core, with scenarios of 40 to 400 s, 1 to 10 000 partitions and 4 to 200 producers: estimates
+//! are within a factor of three, which is enough to tell a minute from an hour.
+
+use std::fmt;
+use std::time::Duration;
+
+use tribunal_scenario::plan::ProducerPlan;
+use tribunal_scenario::units::show;
+use tribunal_scenario::{Plan, Scenario};
+use tribunal_sim::campaign::CampaignOptions;
+
+use super::words;
+
+/// Processor time for a record and for a batch, from the producer to the checkers.
+const OF_RECORD: Duration = Duration::from_micros(8);
+const OF_BATCH: Duration = Duration::from_micros(40);
+/// A producer sends about so many batches a second at most: more records make them larger.
+const BATCHES_MAX: f64 = 600.0;
+/// Processor time for a second of virtual time of one node, one member of a group, one partition.
+const OF_NODE: Duration = Duration::from_micros(250);
+const OF_MEMBER: Duration = Duration::from_micros(400);
+const OF_PARTITION: Duration = Duration::from_micros(10);
+/// Memory of a run without records; for each record without its value, each batch and each partition.
+const BYTES_OF_RUN: u64 = 50 << 20;
+const BYTES_OF_RECORD: f64 = 330.0;
+const BYTES_OF_BATCH: f64 = 1_200.0;
+const BYTES_OF_PARTITION: f64 = 45_000.0;
+/// The share of a value that takes memory: simulated disks compress all but the end of a file.
+const KEPT_OF_VALUE: f64 = 0.05;
+
+/// From here on a campaign is announced.
+const LONG: Duration = Duration::from_secs(600);
+const LARGE: u64 = 4 << 30;
+
+/// What a campaign will take.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub(super) struct Cost {
+    /// Records of all runs.
+    records: u64,
+    /// Processor time of all runs.
+    time: Duration,
+    /// Memory of the largest run.
+    bytes: u64,
+    jobs: u64,
+}
+
+impl Cost {
+    /// That of a campaign with these options.
+    pub(super) fn of(scenario: &Scenario, options: &CampaignOptions) -> Cost {
+        let seeds = options.seeds.len() as u64;
+        let runs = options.variants.len() as u64 * seeds;
+        let mut cost = Cost { jobs: (options.jobs as u64).clamp(1, runs.max(1)), ..Cost::default() };
+        for plan in options.variants.iter().map(|variant| &scenario.variants[*variant]) {
+            let (records, time, bytes) = of_run(plan);
+            cost.records = cost.records.saturating_add(records.saturating_mul(seeds));
+            cost.time =
+                cost.time.saturating_add(time.saturating_mul(u32::try_from(seeds).unwrap_or(u32::MAX)));
+            cost.bytes = cost.bytes.max(bytes);
+        }
+        cost
+    }
+
+    /// A warning, if it will take long or much.
+    pub(super) fn warning(&self) -> Option<String> {
+        let (wall, bytes) = (self.wall(), self.bytes.saturating_mul(self.jobs));
+        (wall > LONG || bytes > LARGE).then(|| {
+            format!(
+                "this will take about {} and {} of memory; Ctrl-C stops it with a partial result",
+                rounded(wall),
+                size(bytes)
+            )
+        })
+    }
+
+    fn wall(&self) -> Duration {
+        self.time / u32::try_from(self.jobs).unwrap_or(u32::MAX)
+    }
+}
+
+impl fmt::Display for Cost {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let records = words::counted(usize::try_from(self.records).unwrap_or(usize::MAX), "record");
+        let (time, memory) = (rounded(self.time), size(self.bytes));
+        write!(formatter, "about {records}, {time} of CPU time, {memory} of memory per parallel run")
+    }
+}
+
+/// The records that each client of a producer sends in one run. With an unlimited rate that is about a batch for each partition in
+/// every round trip, and a full buffer.
+fn sent_by_each(plan: &Plan, producer: &ProducerPlan) -> f64 {
+    let load = plan.run.duration;
+    let most = producer.mean_rate(load) * load.as_secs_f64();
+    if !producer.is_unlimited() {
+        return most;
+    }
+    let partitions =
+        plan.topics.iter().find(|topic| topic.name == producer.topic).map_or(1, |topic| topic.partitions);
+    let batches = f64::from(partitions) * load.div_duration_f64(plan.round_trip());
+    most.min(batches * producer.records_per_batch() + producer.records_per_buffer() as f64)
+}
+
+/// Records, processor time and memory of one run.
+fn of_run(plan: &Plan) -> (u64, Duration, u64) {
+    let load = plan.run.duration;
+    let virtual_time = load.as_secs_f64() + 10.0;
+    let (mut records, mut batches, mut bytes) = (0.0, 0.0, 0.0);
+    for producer in &plan.producers {
+        let sent = sent_by_each(plan, producer) * f64::from(producer.count);
+        let replicas = plan.topics.iter().find(|topic| topic.name == producer.topic);
+        let replicas = replicas.map_or(1.0, |topic| f64::from(topic.replication));
+        let value = f64::from(
+            u32::try_from(producer.value_size.min / 2 + producer.value_size.max / 2).unwrap_or(u32::MAX),
+        );
+        records += sent;
+        batches += sent.min(BATCHES_MAX * f64::from(producer.count) * load.as_secs_f64());
+        bytes += sent * replicas * (value + producer.header_bytes() as f64) * KEPT_OF_VALUE;
+    }
+    let members: u32 =
+        plan.consumers.iter().filter_map(|table| table.group.as_ref()).map(|group| group.members).sum();
+    let members = members + plan.streams.iter().map(|stream| stream.instances).sum::<u32>();
+    let partitions: i32 = plan.topics.iter().map(|topic| topic.partitions).sum();
+    let nodes = f64::from(plan.cluster.brokers) + f64::from(plan.cluster.controllers);
+    let each_second = OF_NODE.mul_f64(nodes)
+        + OF_MEMBER.mul_f64(f64::from(members))
+        + OF_PARTITION.mul_f64(f64::from(partitions));
+    let time = OF_RECORD.mul_f64(records) + OF_BATCH.mul_f64(batches) + each_second.mul_f64(virtual_time);
+    bytes +=
+        records * BYTES_OF_RECORD + batches * BYTES_OF_BATCH + f64::from(partitions) * BYTES_OF_PARTITION;
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "both are positive, and saturate"
+    )]
+    let (records, bytes) = (records as u64, bytes as u64);
+    (records, time, BYTES_OF_RUN.saturating_add(bytes))
+}
+
+/// One figure is all that an estimate is worth.
+fn rounded(time: Duration) -> String {
+    let seconds = time.as_secs();
+    show(match seconds {
+        0..=1 => Duration::from_secs(1),
+        2..=59 => Duration::from_secs(seconds),
+        60..=3_599 => Duration::from_secs(seconds.div_ceil(60) * 60),
+        _ => Duration::from_secs(seconds.div_ceil(3_600) * 3_600),
+    })
+}
+
+fn size(bytes: u64) -> String {
+    match bytes {
+        0..0x4000_0000 => format!("{} MiB", bytes.div_ceil(10 << 20) * 10),
+        _ => format!("{} GiB", bytes.div_ceil(1 << 30)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cost(duration: &str, rate: &str) -> Cost {
+        cost_with(duration, rate, "")
+    }
+
+    fn cost_with(duration: &str, rate: &str, more: &str) -> Cost {
+        let text = format!(
+            "format = 1\nname = \"t\"\n[run]\nduration = \"{duration}\"\nseeds = \"1..10\"\n[topic.orders]\nreplication = 3\n\
+             [producer.shop]\ntopic = \"orders\"\nrate = \"{rate}\"\nvalue-size = \"1000B\"\n{more}"
+        );
+        let (scenario, _) = tribunal_scenario::parse("t", &text).expect("a scenario");
+        Cost::of(&scenario, &CampaignOptions::of(&scenario, 2))
+    }
+
+    #[test]
+    fn corruption_takes_no_more_memory() {
+        let corrupt =
+            "[fault]\nbit = { at = \"1s\", action = \"disk-corrupt\", target = \"disk(broker 1)\" }";
+        let logs = 60 * 10_000 * 1_000 * 3;
+        assert!(
+            cost("60s", "10000/s").bytes < logs / 2 && cost_with("60s", "10000/s", corrupt).bytes < logs / 2
+        );
+    }
+
+    #[test]
+    fn an_unlimited_rate_is_estimated_from_the_network_and_never_above_its_limit() {
+        let records = |duration| cost(duration, "unlimited").records / 10;
+        assert!((30_000..150_000).contains(&records("2s")), "{}", records("2s"));
+        assert!((999_000..=1_000_000).contains(&records("100h")), "{}", records("100h"));
+        assert_eq!(cost("40s", "100kB/s"), cost("40s", "100/s"));
+    }
+
+    #[test]
+    fn a_campaign_of_seconds_is_not_announced_and_one_of_hours_is() {
+        let short = cost("40s", "100/s");
+        assert_eq!((short.records, short.warning()), (40_000, None));
+        assert!(cost("100h", "100/s").warning().is_some_and(|warning| warning.contains("h and ")));
+        assert!(cost("60s", "100000/s").warning().is_some_and(|warning| warning.contains("GiB")));
+    }
+}

@@ -1,0 +1,112 @@
+//! The files of a run.
+
+use std::fs;
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+
+use tribunal_results::artifact::RunArtifact;
+
+use super::limits;
+
+/// Where the files of a run go when nobody says otherwise.
+pub(super) const FOLDER: &str = "tribunal-out";
+/// The page in such a directory.
+pub(super) const REPORT: &str = "report.html";
+
+/// What a report or its `run.json` has; `None` if a file is neither by its name.
+pub(super) fn artifact(path: &Path) -> io::Result<Option<Result<RunArtifact, String>>> {
+    // A folder that a run wrote has its report in it.
+    let inside = path.join("report.html");
+    let path = if inside.is_file() { &inside } else { path };
+    let extension = path.extension().map(|extension| extension.to_string_lossy().to_lowercase());
+    let read = || limits::REPORT.read_text(path).map_err(|error| named(path, &error));
+    Ok(match extension.as_deref() {
+        Some("html" | "htm") => Some(tribunal_reports::extract(&read()?).map_err(|error| error.to_string())),
+        Some("json") => Some(RunArtifact::from_json(&read()?).map_err(|error| error.to_string())),
+        _ => None,
+    })
+}
+
+/// `tribunal-out/leader-crash-1a2b3c4d`.
+pub(super) fn folder_of(artifact: &RunArtifact) -> PathBuf {
+    Path::new(FOLDER).join(format!("{}-{}", stem(&artifact.scenario.file), artifact.run.id))
+}
+
+/// The name of a scenario's file without its folder and ending.
+pub(super) fn stem(file: &str) -> String {
+    let stem = Path::new(file).file_stem().map(|stem| stem.to_string_lossy().into_owned());
+    stem.unwrap_or_else(|| "scenario".to_owned())
+}
+
+/// Makes a folder, and sees whether files can be written there.
+pub(super) fn check_writable(folder: &Path) -> io::Result<()> {
+    if folder.is_file() {
+        return Err(io::Error::other(format!("{} is a file, not a directory", folder.display())));
+    }
+    fs::create_dir_all(folder).map_err(|error| named(folder, &error))?;
+    let probe = put_temporary(folder, "")?;
+    fs::remove_file(&probe).map_err(|error| named(&probe, &error))
+}
+
+/// Writes a file under a name that no other process uses, and returns its path. The process id is not enough: processes in
+/// containers that share a directory often have the same one.
+pub(super) fn put_temporary(folder: &Path, text: &str) -> io::Result<PathBuf> {
+    let random = tribunal_engine::driver::real::seed();
+    let path = folder.join(format!(".tribunal-{random:016x}"));
+    put_new(&path, text).map(|()| path)
+}
+
+/// Writes `report.html`, `run.json` and `junit.xml` into `folder`.
+pub(super) fn write(folder: &Path, artifact: &RunArtifact, junit: &str) -> io::Result<()> {
+    fs::create_dir_all(folder).map_err(|error| named(folder, &error))?;
+    put(&folder.join(REPORT), &tribunal_reports::render(artifact))?;
+    put(&folder.join("run.json"), &artifact.to_json())?;
+    put(&folder.join("junit.xml"), junit)
+}
+
+/// Writes one file.
+pub(super) fn put(path: &Path, text: &str) -> io::Result<()> {
+    fs::write(path, text).map_err(|error| named(path, &error))
+}
+
+/// Sees whether [`put_new`] can write there: not after an hour of runs.
+pub(super) fn check_new(path: &Path) -> io::Result<()> {
+    put_new(path, "")?;
+    fs::remove_file(path).map_err(|error| named(path, &error))
+}
+
+/// Writes one file, and replaces none.
+pub(super) fn put_new(path: &Path, text: &str) -> io::Result<()> {
+    let written = fs::File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
+    written.map_err(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists => {
+            io::Error::other(format!("{} already exists; choose another name", path.display()))
+        }
+        _ => named(path, &error),
+    })
+}
+
+/// An error that names its file.
+pub(super) fn named(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Threads have one process id, as the first processes of containers do.
+    #[test]
+    fn shards_with_the_same_process_id_can_share_a_directory() {
+        let folder = std::env::temp_dir().join(format!("tribunal-probe-{}", std::process::id()));
+        std::thread::scope(|scope| {
+            for _ in 0..8 {
+                scope.spawn(|| (0..500).for_each(|_| check_writable(&folder).expect("writable")));
+            }
+        });
+        let [one, other] = ["", ""].map(|text| put_temporary(&folder, text).expect("written"));
+        assert_ne!(one, other);
+        assert_eq!(fs::read_dir(&folder).expect("a directory").count(), 2, "no probe is left");
+        fs::remove_dir_all(folder).expect("removed");
+    }
+}

@@ -1,0 +1,126 @@
+//! `tribunal new`: a scenario to go on from, with the settings that somebody has; `tribunal trial` runs the same one at once.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use tribunal_scenario::{Diagnostic, Diagnostics, codes};
+use tribunal_sim::campaign::verdict::Exit;
+
+use super::starter::{FORMS, Files, starter};
+use super::{Loaded, Streams, files, run};
+
+/// What `trial` calls its scenario.
+pub(super) const TRIAL: &str = "trial";
+
+/// The arguments of `tribunal new`.
+#[derive(Args, Debug)]
+#[command(after_help = format!("\
+Examples:
+  tribunal new my-trial
+  tribunal new payments --broker server.properties --producer producer.properties
+
+{FORMS}
+
+Creates a commented NAME.toml in the current directory. An existing file is never overwritten."))]
+pub(super) struct NewArguments {
+    /// Name of the scenario
+    #[arg(value_name = "NAME")]
+    name: String,
+    #[command(flatten)]
+    settings: Files,
+}
+
+/// The arguments of `tribunal trial`.
+#[derive(Args, Debug)]
+#[command(after_help = format!("\
+Examples:
+  tribunal trial --broker server.properties --producer producer.properties --consumer consumer.properties
+  tribunal trial --broker docker-compose.yml --producer application.yml --consumer application.yml
+  tribunal trial --topic topics.yaml#orders --seeds 1..100
+
+{FORMS}
+
+Other settings have Kafka's defaults. The cluster has three brokers, or more if a replication factor needs them. It goes
+through a leader crash, a rolling restart, a power failure of a leader, a network partition and a consumer crash.
+`tribunal new` writes the same scenario to a file that you can edit."))]
+pub(super) struct TrialArguments {
+    #[command(flatten)]
+    settings: Files,
+    #[command(flatten)]
+    how: run::How,
+}
+
+/// Writes a scenario.
+pub(super) fn new(arguments: &NewArguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
+    let name = arguments.name.strip_suffix(".toml").unwrap_or(&arguments.name);
+    let path = PathBuf::from(format!("{name}.toml"));
+    let folder = path.parent().unwrap_or(Path::new(""));
+    let text = match starter(&files::stem(&path.to_string_lossy()), &arguments.settings, folder) {
+        Ok(starter) => starter.text,
+        Err(problem) => return super::refuse(streams, &problem),
+    };
+    files::put_new(&path, &text)?;
+    let file = tribunal_sim::judge::exhibit::quoted(&path.to_string_lossy());
+    writeln!(
+        streams.out,
+        "Created {file}.\n\nNext:\n  tribunal check {file}   validate it and show its plan\n  tribunal run {file}     run it"
+    )?;
+    // What is wrong with the settings is better known now.
+    Ok(if super::load(&path, streams)?.is_some() { Exit::Met } else { Exit::Usage })
+}
+
+/// Runs the scenario that `new` would write.
+pub(super) fn trial(arguments: &TrialArguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
+    let Some((loaded, assumed)) = read(&arguments.settings, streams)? else { return Ok(Exit::Usage) };
+    writeln!(streams.err, "note: the trial assumes {}", assumed.join(", "))?;
+    run::loaded(&arguments.how, &loaded, streams)
+}
+
+/// That scenario, and what it assumes. What is wrong with the files goes to stderr.
+pub(super) fn read(files: &Files, streams: &mut Streams<'_>) -> io::Result<Option<(Loaded, Vec<String>)>> {
+    let starter = match starter(TRIAL, files, Path::new("")) {
+        Ok(starter) => starter,
+        Err(problem) => return super::refuse(streams, &problem).map(|_| None),
+    };
+    let (scenario, warnings) = match loaded(&starter.text) {
+        Ok(loaded) => loaded,
+        Err(mut problems) => {
+            problems.problems.retain(|problem| !is_idle(problem));
+            return super::said(Err(problems), streams).map(|_| None);
+        }
+    };
+    let (idle, others): (Vec<Diagnostic>, Vec<Diagnostic>) = warnings.iter().cloned().partition(is_idle);
+    super::said(Ok((scenario.clone(), others)), streams)?;
+    let names: Vec<&str> = idle.iter().flat_map(settings_named).collect();
+    if let [first, rest @ ..] = names.as_slice() {
+        let others = match rest.len() {
+            0 => String::new(),
+            1 => " and one other setting of these files".to_owned(),
+            more => format!(" and {more} other settings of these files"),
+        };
+        let have = if rest.is_empty() { "has" } else { "have" };
+        writeln!(
+            streams.err,
+            "warning: {first}{others} {have} no effect in the simulator; `tribunal new` with these files lists them"
+        )?;
+    }
+    Ok(Some(((scenario, warnings), starter.assumed)))
+}
+
+/// Files that people have are full of addresses and serializers: that they do nothing here is one line.
+fn is_idle(warning: &Diagnostic) -> bool {
+    warning.code == codes::NO_EFFECT.id && warning.message.ends_with("in the simulator")
+}
+
+/// The settings that a warning of this kind is about.
+fn settings_named(warning: &Diagnostic) -> Vec<&str> {
+    match &warning.help {
+        Some(names) => names.split(", ").collect(),
+        None => warning.message.split('`').nth(1).into_iter().collect(),
+    }
+}
+
+fn loaded(text: &str) -> Result<Loaded, Diagnostics> {
+    tribunal_scenario::parse_in(Path::new(""), TRIAL, text)
+}

@@ -1,0 +1,266 @@
+//! What is made of a campaign: advice, a verdict, files, text, an exit code. The same for every command that has one.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use clap::{Args, ValueEnum};
+use tribunal_results::artifact::{Advice, RunArtifact};
+use tribunal_results::format;
+use tribunal_scenario::Scenario;
+use tribunal_sim::campaign::verdict::Exit;
+use tribunal_sim::campaign::{Campaign, verdict};
+use tribunal_sim::judge::exhibit;
+use tribunal_sim::{campaign, report};
+
+use super::progress::Trying;
+use super::style::Style;
+use super::{Loaded, Streams, alerts, files, junit, new, swarm, text};
+
+/// What somebody wants to have of a campaign.
+#[derive(Args, Clone, Default, Debug)]
+pub(super) struct Output {
+    /// Number of parallel runs. Default: one per core
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+    /// Output directory. Default: tribunal-out/<scenario>-<run id>. With several scenarios, each gets a subdirectory
+    #[arg(long, value_name = "DIR")]
+    pub(super) out: Option<PathBuf>,
+    /// Print the result as one JSON document (run.json) instead of text
+    #[arg(long)]
+    pub(super) json: bool,
+    /// Also write a JUnit XML file to this path
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Do not write a report or create an output directory
+    #[arg(long)]
+    no_report: bool,
+    /// Do not repeat failing seeds with other settings to suggest a fix
+    #[arg(long)]
+    no_advice: bool,
+    /// Evaluate these Prometheus alert rules, and compare the alerts with what each fault did. Needs promtool. Can be repeated
+    #[arg(long, value_name = "FILE")]
+    alerts: Vec<PathBuf>,
+    /// Open the report in a browser afterwards
+    #[arg(long, value_enum, default_value = "no", value_name = "WHEN")]
+    open: Open,
+}
+
+/// Whether to open the report.
+#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(super) enum Open {
+    /// Never.
+    #[default]
+    No,
+    /// When the run has finished.
+    Yes,
+}
+
+impl Output {
+    /// Runs at the same time.
+    pub(super) fn jobs(&self) -> usize {
+        self.jobs.map_or_else(cores, NonZeroUsize::get)
+    }
+
+    /// What of this applies to a swarm.
+    pub(super) fn for_swarm(&self, shrinking: &swarm::Shrinking) -> io::Result<swarm::Output> {
+        if !self.alerts.is_empty() {
+            return Err(io::Error::other(
+                "--alerts does not apply to the shards of a swarm; use it with `tribunal run`",
+            ));
+        }
+        let Output { jobs, out, json, junit, no_report, open, .. } = self.clone();
+        Ok(swarm::Output { jobs, out, json, junit, no_report, open, shrinking: shrinking.clone() })
+    }
+
+    /// Sees whether the files can be written and the alert rules are valid: not after an hour of runs.
+    pub(super) fn check(&self, folder: Option<&Path>) -> io::Result<()> {
+        if !self.alerts.is_empty() {
+            alerts::load(&self.alerts)?;
+        }
+        if self.no_report {
+            Ok(())
+        } else {
+            files::check_writable(folder.unwrap_or(Path::new(files::FOLDER)))
+        }
+    }
+}
+
+/// So many runs at the same time, unless somebody says otherwise.
+pub(super) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZeroUsize::get)
+}
+
+/// The first Ctrl-C raises the flag, the second ends the process.
+pub(super) fn stop_on_interrupt() -> Arc<AtomicBool> {
+    let stop = Arc::new(AtomicBool::new(false));
+    let raised = Arc::clone(&stop);
+    let handler = move || {
+        if raised.swap(true, Ordering::Relaxed) {
+            std::process::exit(i32::from(Exit::Interrupted.code()));
+        }
+        tribunal_sim::run::interrupt();
+    };
+    // Without a handler Ctrl-C ends the process at once: less, and still right.
+    let _ = ctrlc::set_handler(handler);
+    stop
+}
+
+/// Where the files of a campaign go, and where its scenario is.
+pub(super) struct Places {
+    /// The folder for the report, if somebody named one.
+    pub(super) folder: Option<PathBuf>,
+    /// A file from which a case can be run again if no report is written.
+    pub(super) scenario: Option<String>,
+}
+
+/// Writes and prints what came of a campaign.
+pub(super) fn judge(
+    output: &Output,
+    places: Places,
+    (scenario, warnings): &Loaded,
+    campaign: &Campaign,
+    stop: &AtomicBool,
+    suites: &mut Vec<quick_junit::TestSuite>,
+    streams: &mut Streams<'_>,
+) -> io::Result<Exit> {
+    let mut artifact = report::artifact(scenario, warnings, campaign, crate::version::VERSION);
+    let mut exit = verdict::exit(scenario, campaign, &artifact.expectations);
+    let folder = (!output.no_report).then(|| places.folder.unwrap_or_else(|| files::folder_of(&artifact)));
+    let report = folder.as_ref().map(|folder| folder.join(files::REPORT));
+    let replayed = report.as_ref().map(|report| report.display().to_string()).or(places.scenario);
+    report_failures(scenario, campaign, replayed.as_deref(), streams)?;
+    let (style, file, warnings) = (streams.style, scenario.file_name.as_str(), warnings.len());
+    let draw = |part: fn(&text::Page<'_>, Style) -> String, artifact: &RunArtifact, exit, meaning| {
+        let (report, replayed) = (report.as_deref(), replayed.as_deref());
+        part(&text::Page { artifact, file, report, replayed, exit, meaning, warnings }, style)
+    };
+    // The search for advice can take longer than the campaign, so the verdict comes first. The files are written even if it
+    // cannot be shown.
+    let mut shown = Ok(());
+    if !output.json {
+        shown = streams.show(&draw(|page, style| page.verdict(style), &artifact, exit, None));
+    }
+    // Nobody wrote the expectations of a trial.
+    let mut meaning = (exit == Exit::Met && file == new::TRIAL)
+        .then_some("the cluster kept the guarantees of its settings");
+    if !output.no_advice && !campaign.partial {
+        let advice = advice(scenario, output.jobs(), campaign, stop, streams.err_style.terminal);
+        // Half of the trials would give other advice than all of them.
+        if stop.load(Ordering::Relaxed) {
+            exit = exit.gravest(Exit::Interrupted);
+            meaning = (exit == Exit::Interrupted)
+                .then_some("interrupted; the verdict is complete, but no fixes are suggested");
+        } else {
+            artifact.advice = advice;
+        }
+    }
+    let mut evaluated = Ok(());
+    if !output.alerts.is_empty() && !campaign.partial {
+        let trial = alerts::load(&output.alerts).and_then(|rules| {
+            let trial = campaign::try_alerts(scenario, campaign, &rules, output.jobs(), stop);
+            trial.transpose().map_err(io::Error::other)
+        });
+        evaluated = trial.map(|trial| artifact.alerts = trial);
+    }
+    if let Some(folder) = &folder {
+        files::write(
+            folder,
+            &artifact,
+            &junit::document(junit::suites(&artifact, exit, Some(files::REPORT))),
+        )?;
+    }
+    suites.extend(junit::suites(&artifact, exit, replayed.as_deref()));
+    shown?;
+    evaluated?;
+    if output.json {
+        streams.show(&artifact.to_json())?;
+    } else {
+        streams.show(&draw(|page, style| page.conclusion(style), &artifact, exit, meaning))?;
+    }
+    if let Some(report) = report.filter(|_| output.open == Open::Yes) {
+        open(&report, streams)?;
+    }
+    Ok(exit)
+}
+
+/// Ends a command that has judged one campaign or several.
+pub(super) fn conclude(
+    output: &Output,
+    exit: Exit,
+    stop: &AtomicBool,
+    suites: Vec<quick_junit::TestSuite>,
+) -> io::Result<Exit> {
+    if let Some(path) = &output.junit {
+        files::put(path, &junit::document(suites))?;
+    }
+    Ok(if stop.load(Ordering::Relaxed) { exit.gravest(Exit::Interrupted) } else { exit })
+}
+
+/// Tries what would have prevented the problems, on the real runner; it has a progress line of its own.
+fn advice(
+    scenario: &Scenario,
+    jobs: usize,
+    campaign: &Campaign,
+    stop: &AtomicBool,
+    terminal: bool,
+) -> Vec<Advice> {
+    let shown = Trying::new("looking for a fix", terminal);
+    let runner = tribunal_sim::run::run_for_campaign;
+    let advice = campaign::advise(scenario, campaign, jobs, &runner, &|runs| shown.show(runs), stop);
+    shown.finish();
+    advice
+}
+
+/// Says which runs a bug of ours ended: of those that say the same the first, and how to see it again.
+fn report_failures(
+    scenario: &Scenario,
+    campaign: &Campaign,
+    replayed: Option<&str>,
+    streams: &mut Streams<'_>,
+) -> io::Result<()> {
+    let mut alike: BTreeMap<&str, Vec<(usize, u64)>> = BTreeMap::new();
+    for (variant, seed, text) in campaign.failures() {
+        alike.entry(text).or_default().push((variant, seed));
+    }
+    for (text, runs) in alike {
+        let Some(((variant, seed), others)) = runs.split_first() else { continue };
+        let label = &scenario.variants[*variant].label;
+        let others = match others.len() as u64 {
+            0 => String::new(),
+            more => format!(" and {}", format::plural(more, "more run")),
+        };
+        writeln!(
+            streams.err,
+            "tribunal: a bug in tribunal, seed {seed}{}{others}: {text}",
+            verdict::with(label)
+        )?;
+        if let Some(file) = replayed {
+            writeln!(
+                streams.err,
+                "          to reproduce it: {}",
+                exhibit::replay_command(file, label, *seed)
+            )?;
+            let shrink = exhibit::command("shrink", file, label, *seed);
+            writeln!(streams.err, "          to shrink it:    {shrink}")?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn open(report: &Path, streams: &mut Streams<'_>) -> io::Result<()> {
+    let program = if cfg!(target_os = "macos") {
+        "open"
+    } else if cfg!(windows) {
+        "explorer"
+    } else {
+        "xdg-open"
+    };
+    if let Err(error) = std::process::Command::new(program).arg(report).spawn() {
+        writeln!(streams.err, "tribunal: cannot open {} with {program}: {error}", report.display())?;
+    }
+    Ok(())
+}

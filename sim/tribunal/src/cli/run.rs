@@ -1,0 +1,192 @@
+//! `tribunal run`: campaigns over scenario files, or one share of a campaign.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use clap::Args;
+use tribunal_scenario::Scenario;
+use tribunal_scenario::plan::SMALL_WINDOWS_ONLY;
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_sim::campaign;
+use tribunal_sim::campaign::verdict::Exit;
+use tribunal_sim::campaign::{Campaign, CampaignOptions};
+
+use super::cost::Cost;
+use super::outcome::{self, Output, Places};
+use super::progress::Shown;
+use super::scheduler::Asked;
+use super::shard_file::Head;
+use super::{Loaded, Streams, files, junit, new, select, shard};
+
+/// The arguments of `tribunal run`.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  tribunal run leader-crash
+  tribunal run leader-crash --seeds 1..20 --variant acks=1
+  tribunal run my-scenario.toml
+  tribunal run alerts --alerts rules.yml
+  tribunal run scenarios/*.toml --no-report --junit junit.xml
+  tribunal run steady --json > run.json
+  tribunal run steady --seeds 1..1000 --shard 3/8 --out shards
+
+Every variant runs with the same seeds, so variants differ only in their settings. report.html, run.json and junit.xml
+are written to tribunal-out/<scenario>-<run id>/. Ctrl-C stops with a partial result.")]
+pub(super) struct Arguments {
+    /// Scenario files, or names of built-in scenarios
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    #[command(flatten)]
+    how: How,
+    /// Run only one shard of the seeds, for `tribunal merge`: 3/8, or auto in a job array (auto/8 on Kubernetes)
+    #[arg(long, value_name = "I/N", requires = "out", conflicts_with_all = ["json", "junit", "no_report", "open", "alerts"])]
+    shard: Option<Asked>,
+    /// Resume an interrupted shard, skipping the runs that are already in its file
+    #[arg(long, requires = "shard")]
+    resume: bool,
+}
+
+/// How scenarios run, and what is made of the result: the same for every command that runs some.
+#[derive(Args, Clone, Default, Debug)]
+pub(super) struct How {
+    /// Seeds to run instead of the scenario's: 1..200, or 50 for the first fifty
+    #[arg(long, value_name = "A..B", value_parser = select::seeds)]
+    seeds: Option<SeedSet>,
+    /// Run only this seed
+    #[arg(long, value_name = "N", conflicts_with = "seeds")]
+    seed: Option<u64>,
+    /// Run only these variants: a label, or part of one such as acks=1. Can be repeated
+    #[arg(long, value_name = "LABEL")]
+    variant: Vec<String>,
+    #[command(flatten)]
+    on: select::OnNetwork,
+    #[command(flatten)]
+    output: Output,
+}
+
+/// Runs every file and prints what came of it.
+pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
+    let (how, output) = (&arguments.how, &arguments.how.output);
+    if output.json && arguments.files.len() > 1 {
+        return super::refuse(streams, "--json prints one document, so it accepts only one scenario");
+    }
+    if let (Some(asked), Some(out)) = (arguments.shard, &output.out) {
+        return share(arguments, asked, out, streams);
+    }
+    let stop = outcome::stop_on_interrupt();
+    let mut exit = Exit::Met;
+    let mut suites = Vec::new();
+    for (index, file) in arguments.files.iter().enumerate() {
+        if index > 0 && !output.json {
+            streams.show("\n")?;
+        }
+        // Each of several keeps its files.
+        let folder = output.out.as_ref().map(|out| match arguments.files.len() {
+            1 => out.clone(),
+            _ => out.join(format!("{:02}-{}", index + 1, files::stem(&file.to_string_lossy()))),
+        });
+        exit = exit.gravest(match super::load(file, streams)? {
+            Some(loaded) => judge(how, folder, loaded, &stop, &mut suites, streams)?,
+            None => {
+                suites.push(junit::not_run(&file.to_string_lossy(), Exit::Usage));
+                Exit::Usage
+            }
+        });
+        if stop.load(Ordering::Relaxed) {
+            let others = arguments.files[index + 1..].iter();
+            suites.extend(others.map(|file| junit::not_run(&file.to_string_lossy(), Exit::Interrupted)));
+            break;
+        }
+    }
+    outcome::conclude(output, exit, &stop, suites)
+}
+
+/// Runs one share of a campaign.
+fn share(arguments: &Arguments, asked: Asked, out: &Path, streams: &mut Streams<'_>) -> io::Result<Exit> {
+    let [file] = arguments.files.as_slice() else {
+        return super::refuse(
+            streams,
+            "--shard splits the runs of one scenario, so it accepts only one file",
+        );
+    };
+    let resumed = arguments.resume.then(|| shard::count_in::<Head>(out)).flatten();
+    let shard = match asked.shard(resumed, &|name| std::env::var(name).ok()) {
+        Ok(shard) => shard,
+        Err(problem) => return super::refuse(streams, &problem),
+    };
+    let Some(mut loaded) = super::load(file, streams)? else { return Ok(Exit::Usage) };
+    arguments.how.on.apply(&mut loaded.0);
+    let options = match options(&arguments.how, &loaded.0) {
+        Ok(options) => options,
+        Err(problem) => return super::refuse(streams, &problem.to_string()),
+    };
+    let stop = outcome::stop_on_interrupt();
+    shard::execute(out, shard, arguments.resume, &loaded, &options, &stop, streams)
+}
+
+/// Runs a scenario that is loaded already.
+pub(super) fn loaded(how: &How, loaded: &Loaded, streams: &mut Streams<'_>) -> io::Result<Exit> {
+    let stop = outcome::stop_on_interrupt();
+    let mut suites = Vec::new();
+    let exit = judge(how, how.output.out.clone(), loaded.clone(), &stop, &mut suites, streams)?;
+    outcome::conclude(&how.output, exit, &stop, suites)
+}
+
+/// Runs a scenario and writes and prints what came of it; its files go to `folder` if somebody said so.
+fn judge(
+    how: &How,
+    folder: Option<PathBuf>,
+    mut loaded: Loaded,
+    stop: &AtomicBool,
+    suites: &mut Vec<quick_junit::TestSuite>,
+    streams: &mut Streams<'_>,
+) -> io::Result<Exit> {
+    let of_file = loaded.0.run.network;
+    how.on.apply(&mut loaded.0);
+    let (loaded, scenario) = (&loaded, &loaded.0);
+    let options = match options(how, scenario) {
+        Ok(options) => options,
+        Err(problem) => {
+            suites.push(junit::not_run(&scenario.file_name, Exit::Usage));
+            return super::refuse(streams, &problem.to_string());
+        }
+    };
+    how.output.check(folder.as_deref())?;
+    if let Some(warning) = Cost::of(scenario, &options).warning() {
+        writeln!(streams.err, "tribunal: {warning}")?;
+    }
+    if scenario.run.network != of_file && scenario.exceeds_turmoils_window() {
+        writeln!(streams.err, "tribunal: {SMALL_WINDOWS_ONLY}")?;
+    }
+    let campaign = run_campaign(scenario, &options, stop, streams.err_style.terminal);
+    // The scenario of a trial is in no file, nor is one from standard input, or one on another network.
+    let places = Places {
+        folder,
+        scenario: Some(scenario.file_name.clone())
+            .filter(|name| name != new::TRIAL && name != "-" && scenario.run.network == of_file),
+    };
+    outcome::judge(&how.output, places, loaded, &campaign, stop, suites, streams)
+}
+
+fn options(how: &How, scenario: &Scenario) -> Result<CampaignOptions, select::BadSelection> {
+    let seed = how.seed.map(|seed| SeedSet::Range(seed, seed));
+    let seeds = seed.or_else(|| how.seeds.clone()).unwrap_or_else(|| scenario.run.seeds.clone());
+    let variants = select::variants(scenario, &how.variant)?;
+    Ok(CampaignOptions { seeds, variants, jobs: how.output.jobs() })
+}
+
+/// Runs a campaign on the real runner, showing progress on stderr.
+pub(super) fn run_campaign(
+    scenario: &Scenario,
+    options: &CampaignOptions,
+    stop: &AtomicBool,
+    terminal: bool,
+) -> Campaign {
+    let total = options.seeds.len() * options.variants.len();
+    let shown = Shown::new(&scenario.file_name, total, terminal);
+    let runner = tribunal_sim::run::run_for_campaign;
+    let campaign = campaign::run(scenario, options, &runner, &|progress| shown.show(progress), stop);
+    shown.finish();
+    campaign
+}

@@ -1,0 +1,228 @@
+//! What is made of a swarm: small scenarios with their reports, the page, the text, JUnit and the exit code.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fs, io};
+
+use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
+use tribunal_results::swarm::{Finding, Small, Swarm};
+use tribunal_scenario::seeds::SeedSet;
+use tribunal_sim::campaign::shrink::{Kind, Shrinker};
+use tribunal_sim::campaign::swarm::Tally;
+use tribunal_sim::campaign::verdict::Exit;
+use tribunal_sim::campaign::{CampaignOptions, swarm, verdict};
+use tribunal_sim::judge::exhibit;
+use tribunal_sim::{campaign, report};
+
+use super::{Drawn, Output};
+use crate::cli::outcome::{self, Open};
+use crate::cli::progress::{self, Trying};
+use crate::cli::style::{Style, hanging};
+use crate::cli::{Streams, files, junit, shrink};
+
+/// Only so many groups are shrunk, the gravest first.
+const SHRUNK_MAX: usize = 20;
+const SCENARIO: &str = "scenario.toml";
+/// The width of the names in the text.
+const LABEL: usize = 10;
+
+/// Writes and prints what came of a swarm.
+pub(super) fn conclude(
+    drawn: &Drawn,
+    tally: &Tally,
+    output: &Output,
+    stop: &AtomicBool,
+    streams: &mut Streams<'_>,
+) -> io::Result<Exit> {
+    let mut swarm = report::swarm::of(
+        tally,
+        *drawn.numbers.start(),
+        (&drawn.fixed, &drawn.options),
+        stop.load(Ordering::Relaxed),
+        crate::version::VERSION,
+    );
+    let default = || Path::new(files::FOLDER).join(format!("swarm-{}", &swarm.hash[..8]));
+    let folder = (!output.no_report).then(|| output.out.clone().unwrap_or_else(default));
+    // Shrinking can take longer than the swarm, so the verdict comes first. The files are written even if it cannot be shown.
+    let shown = if output.json { Ok(()) } else { streams.show(&verdict_text(&swarm, streams.style)) };
+    if let Some(folder) = &folder {
+        fs::create_dir_all(folder).map_err(|error| files::named(folder, &error))?;
+        remove_earlier_findings(folder);
+        let wanted = if output.shrinking.shrink_runs == 0 { 0 } else { SHRUNK_MAX };
+        for (index, (finding, kind)) in
+            swarm.findings.iter_mut().zip(tally.groups.keys()).take(wanted).enumerate()
+        {
+            let shrinking = Shrinking { drawn, output, stop, folder, terminal: streams.err_style.terminal };
+            finding.small = shrinking.shrink(index + 1, finding.world, kind)?;
+        }
+    }
+    let exit =
+        if stop.load(Ordering::Relaxed) { tally.exit().gravest(Exit::Interrupted) } else { tally.exit() };
+    let json = serde_json::to_string_pretty(&swarm)? + "\n";
+    let xml = junit::document(vec![suite(&swarm, exit)]);
+    if let Some(folder) = &folder {
+        files::put(&folder.join(files::REPORT), &tribunal_reports::render_swarm(&swarm))?;
+        files::put(&folder.join("swarm.json"), &json)?;
+        files::put(&folder.join("junit.xml"), &xml)?;
+    }
+    output.junit.iter().try_for_each(|path| files::put(path, &xml))?;
+    shown?;
+    streams.show(&if output.json {
+        json
+    } else {
+        conclusion_text(&swarm, folder.as_deref(), exit, streams.style)
+    })?;
+    if let Some(folder) = folder.filter(|_| output.open == Open::Yes) {
+        outcome::open(&folder.join(files::REPORT), streams)?;
+    }
+    Ok(exit)
+}
+
+fn directory_of(number: usize) -> String {
+    format!("finding-{number}")
+}
+
+/// The findings of an earlier swarm in this folder would pass for those of this one. Other files stay.
+fn remove_earlier_findings(folder: &Path) {
+    for directory in (1..=SHRUNK_MAX).map(|number| folder.join(directory_of(number))) {
+        for name in [SCENARIO, files::REPORT, "run.json", "junit.xml"] {
+            // What cannot be removed is not there, or cannot be written either.
+            let _ = fs::remove_file(directory.join(name));
+        }
+        let _ = fs::remove_dir(directory);
+    }
+}
+
+struct Shrinking<'a> {
+    drawn: &'a Drawn,
+    output: &'a Output,
+    stop: &'a AtomicBool,
+    folder: &'a Path,
+    terminal: bool,
+}
+
+impl Shrinking<'_> {
+    /// Writes the small scenario of a finding, and the report of one run of it.
+    fn shrink(&self, number: usize, world: u64, kind: &Kind) -> io::Result<Option<Small>> {
+        if self.stop.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        let task = format!("shrinking finding {number}");
+        if !self.terminal {
+            progress::log(&format!("swarm: {task}"));
+        }
+        let (shown, runner) = (Trying::new(&task, self.terminal), tribunal_sim::run::run_for_campaign);
+        let shrinker = Shrinker {
+            runner: &runner,
+            jobs: self.output.jobs(),
+            runs_max: self.output.shrinking.shrink_runs,
+            progress: &|size, runs| shown.say(runs, size),
+            stop: self.stop,
+        };
+        let shrunk = swarm::shrink(&shrinker, &self.drawn.fixed, world, kind);
+        shown.finish();
+        let Some(shrunk) = shrunk.filter(|_| !self.stop.load(Ordering::Relaxed)) else { return Ok(None) };
+        let (_, text) =
+            shrink::described(format!("Found in world {world}: {}.", report::swarm::in_words(kind)), &shrunk);
+        let Ok((scenario, warnings)) = tribunal_scenario::parse(SCENARIO, &text) else { return Ok(None) };
+        let options =
+            CampaignOptions { seeds: SeedSet::List(vec![shrunk.seed]), ..CampaignOptions::of(&scenario, 1) };
+        let campaign = campaign::run(&scenario, &options, &runner, &|_| {}, self.stop);
+        let artifact = report::artifact(&scenario, &warnings, &campaign, crate::version::VERSION);
+        let exit = verdict::exit(&scenario, &campaign, &artifact.expectations);
+        let directory = self.folder.join(directory_of(number));
+        files::write(
+            &directory,
+            &artifact,
+            &junit::document(junit::suites(&artifact, exit, Some(files::REPORT))),
+        )?;
+        files::put(&directory.join(SCENARIO), &text)?;
+        Ok(Some(Small { directory: directory_of(number), size: shrunk.after.to_string(), scenario: text }))
+    }
+}
+
+fn row(label: &str, text: &str, style: Style) -> String {
+    format!("{label:LABEL$}{}\n", hanging(text, LABEL, style.width).trim())
+}
+
+fn verdict_text(swarm: &Swarm, style: Style) -> String {
+    let (outcome, word, sentence) = swarm.headline();
+    let headline = hanging(&format!("{word}: {sentence}"), 2, style.width);
+    let mut text =
+        format!("{}\n\n{}\n\n", style.bold(&swarm.title()), style.outcome(outcome, headline.trim()));
+    text += &row("worlds", &swarm.extent(), style);
+    text += &row("reached", &swarm.reach(), style);
+    text.extend(swarm.notes.iter().map(|note| row("note", note, style)));
+    for (why, worlds) in &swarm.open {
+        text += &row("open", &format!("{why} ({})", worlds.in_words()), style);
+    }
+    text + &row("hash", &swarm.hash, style)
+}
+
+/// How to see a finding again.
+fn again(swarm: &Swarm, finding: &Finding, folder: Option<&Path>) -> String {
+    match finding.small.as_ref().zip(folder) {
+        Some((small, folder)) => {
+            let file: PathBuf = folder.join(&small.directory).join(SCENARIO);
+            format!("tribunal replay {}", exhibit::quoted(&file.to_string_lossy()))
+        }
+        None => {
+            format!("{} && tribunal replay world-{}.toml", swarm.print_command(finding.world), finding.world)
+        }
+    }
+}
+
+fn conclusion_text(swarm: &Swarm, folder: Option<&Path>, exit: Exit, style: Style) -> String {
+    let mut text = String::new();
+    for (index, finding) in swarm.findings.iter().enumerate() {
+        let title = format!("{}. {} {}", index + 1, finding.verdict.word(), finding.name);
+        text += &format!("\n{}\n", style.outcome(finding.verdict.outcome(), &title));
+        text += &row("in", &finding.worlds.in_words(), style);
+        if !finding.also.is_empty() {
+            text += &row("also", &format!("in some of these: {}", finding.also.join("; ")), style);
+        }
+        text += &row("example", &format!("world {}: {}", finding.world, finding.example), style);
+        text.extend(finding.small.iter().map(|small| row("shrunk to", &small.size, style)));
+        text += &format!("{:LABEL$}{}\n", "next", again(swarm, finding, folder));
+    }
+    text += "\n";
+    text.extend(
+        folder.map(|folder| format!("{:LABEL$}{}\n", "report", folder.join(files::REPORT).display())),
+    );
+    let meaning = match exit {
+        Exit::Met => "no finding",
+        Exit::NotMet => "the swarm has findings",
+        Exit::Inconclusive => "every world is undecided",
+        Exit::NothingTested => "no world tested anything",
+        Exit::Interrupted if !swarm.partial => {
+            "interrupted; the verdict is complete, but not every finding is shrunk"
+        }
+        _ => exit.meaning(),
+    };
+    text + &style.bold(&format!("exit {}: {meaning}", exit.code())) + "\n"
+}
+
+/// A failed case for each finding, and one case for the swarm itself.
+fn suite(swarm: &Swarm, exit: Exit) -> TestSuite {
+    let mut suite = TestSuite::new("tribunal swarm");
+    suite.add_test_case(match exit {
+        Exit::Met | Exit::NotMet => {
+            let mut case = TestCase::new("the worlds run to a verdict", TestCaseStatus::success());
+            case.set_system_out(format!("{}: {}", swarm.title(), swarm.extent()));
+            case
+        }
+        _ => junit::without_verdict(exit),
+    });
+    for finding in &swarm.findings {
+        let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+        status.set_message(format!("world {}: {}", finding.world, finding.example));
+        let small = finding.small.iter().map(|small| small.scenario.clone());
+        let lines: Vec<String> = [finding.worlds.in_words(), swarm.print_command(finding.world)]
+            .into_iter()
+            .chain(small)
+            .collect();
+        status.set_description(lines.join("\n"));
+        suite.add_test_case(TestCase::new(format!("{} {}", finding.verdict.word(), finding.name), status));
+    }
+    suite
+}

@@ -1,0 +1,67 @@
+//! Tables for a terminal. Columns that do not fit continue in another table below.
+
+use tribunal_results::FaultGrid;
+use tribunal_results::artifact::{Outcome, RunArtifact};
+use tribunal_scenario::one_line;
+
+use super::style::{Style, hanging, pad};
+
+/// A row: its name, and each cell with the outcome whose color it has.
+pub(super) struct Row {
+    pub(super) name: String,
+    pub(super) cells: Vec<(Option<Outcome>, String)>,
+}
+
+/// All rows have the same number of cells.
+pub(super) fn draw(rows: &[Row], style: Style) -> String {
+    let first = rows
+        .iter()
+        .map(|row| row.name.chars().count())
+        .max()
+        .filter(|most| *most > 0)
+        .map_or(0, |most| most + 2);
+    let columns: Vec<usize> = (0..rows.first().map_or(0, |row| row.cells.len()))
+        .map(|column| rows.iter().map(|row| row.cells[column].1.chars().count()).max().unwrap_or(0) + 2)
+        .collect();
+    let mut drawn = String::new();
+    let mut from = 0;
+    while from < columns.len() {
+        let mut width = first + columns[from];
+        let mut to = from + 1;
+        while to < columns.len() && width + columns[to] <= style.width {
+            width += columns[to];
+            to += 1;
+        }
+        if from > 0 {
+            drawn.push('\n');
+        }
+        for row in rows {
+            let mut line = pad(&one_line(&row.name), first);
+            for ((outcome, text), width) in row.cells.iter().zip(&columns).take(to).skip(from) {
+                let padded = pad(&one_line(text), *width);
+                line.push_str(
+                    &outcome.map_or_else(|| padded.clone(), |outcome| style.outcome(outcome, &padded)),
+                );
+            }
+            drawn.push_str(line.trim_end());
+            drawn.push('\n');
+        }
+        from = to;
+    }
+    drawn
+}
+
+/// The grid of the report's first screen, with one line for each variant.
+pub(super) fn faults(artifact: &RunArtifact, style: Style) -> String {
+    let FaultGrid { columns, rows } = FaultGrid::of(artifact);
+    if rows.is_empty() {
+        return String::new();
+    }
+    let head = Row { name: String::new(), cells: columns.into_iter().map(|name| (None, name)).collect() };
+    let rows = rows.into_iter().map(|(name, cells)| {
+        let cells = cells.into_iter().map(|cell| (cell.color, cell.brief()));
+        Row { name, cells: cells.collect() }
+    });
+    let rows: Vec<Row> = std::iter::once(head).chain(rows).collect();
+    format!("{}{}\n", draw(&rows, style), style.faint(&hanging(FaultGrid::legend(artifact), 0, style.width)))
+}
