@@ -193,7 +193,7 @@ fn measure(axis: &Axis, size: u16) -> Point {
     let acknowledged = outcome.history.load_sends().filter(|(_, send)| send.acknowledged().is_some()).count();
     let is_quiet = outcome.findings.iter().all(|finding| finding.violations.is_empty());
     let loses_power =
-        plan.faults.iter().flat_map(|fault| &fault.strikes).any(|it| it.action == Action::PowerLoss);
+        plan.faults.iter().flat_map(|fault| &fault.injections).any(|it| it.action == Action::PowerLoss);
     let is_sound = is_quiet != loses_power && judgements.iter().all(|one| one.verdict != Verdict::Broken);
     assert!(acknowledged > 2_000 && is_sound, "{size} {}: {acknowledged} records acknowledged", axis.name);
     let (events, speed) = (outcome.event_count, plan.run.duration.as_secs_f64() / seconds);

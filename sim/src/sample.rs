@@ -17,7 +17,7 @@ use tribunal_scenario::{Guarantee, Scenario};
 use crate::checker::{Case, Finding, Recovery, Violation};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
-use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView, PartitionView, Phase};
 use crate::run::RunOutcome;
 
 pub(crate) const FAULT: &str = "kill";
@@ -86,10 +86,10 @@ fn sends() -> Vec<Send> {
     (0..300).map(send).collect()
 }
 
-fn happenings() -> Vec<Happening> {
+fn cluster_events() -> Vec<ClusterEvent> {
     let isr = |ids: &[i32]| ids.iter().map(|id| NodeId(*id)).collect::<Vec<_>>();
     let elected = |leader, epoch, members: &[i32], reason| {
-        What::Event(Event::LeaderElected {
+        ClusterEventKind::Event(Event::LeaderElected {
             partition: orders(),
             leader: Some(NodeId(leader)),
             epoch: LeaderEpoch(epoch),
@@ -100,24 +100,24 @@ fn happenings() -> Vec<Happening> {
     let joined =
         Event::IsrChanged { partition: orders(), isr: isr(&[2, 3, 1]), partition_epoch: PartitionEpoch(3) };
     let (controller, one) = (Some(NodeId(101)), Some(NodeId(1)));
-    let at = |at, node, what| Happening { at: millis(at), node, what };
+    let at = |at, node, what| ClusterEvent { at: millis(at), node, what };
     vec![
-        at(0, one, What::Started),
+        at(0, one, ClusterEventKind::Started),
         at(500, controller, elected(1, 0, &[1, 2, 3], ElectionReason::Created)),
-        at(11_000, one, What::Crashed),
-        at(17_000, controller, What::Event(Event::BrokerFenced { broker: NodeId(1) })),
+        at(11_000, one, ClusterEventKind::Crashed),
+        at(17_000, controller, ClusterEventKind::Event(Event::BrokerFenced { broker: NodeId(1) })),
         at(17_000, controller, elected(2, 1, &[2, 3], ElectionReason::LeaderLost)),
-        at(23_000, one, What::Started),
-        at(23_500, controller, What::Event(Event::BrokerUnfenced { broker: NodeId(1) })),
-        at(24_000, controller, What::Event(joined)),
+        at(23_000, one, ClusterEventKind::Started),
+        at(23_500, controller, ClusterEventKind::Event(Event::BrokerUnfenced { broker: NodeId(1) })),
+        at(24_000, controller, ClusterEventKind::Event(joined)),
     ]
 }
 
 fn view() -> ClusterView {
     let mut view = ClusterView::default();
     view.partitions.insert(orders(), PartitionView::new(2));
-    for happening in happenings() {
-        view.take(&happening);
+    for cluster_event in cluster_events() {
+        view.take(&cluster_event);
     }
     view
 }
@@ -199,7 +199,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
         recovery: Recovery::After(Duration::from_millis(100)),
         faults: vec![FaultRecord {
             firing: None,
-            strike: 0,
+            injection: 0,
             struck: None,
             name: FAULT.to_owned(),
             began: Some(millis(11_000)),

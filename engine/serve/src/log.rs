@@ -11,7 +11,7 @@ use tracing::field::Field;
 use tracing::{debug, error, info, trace, warn};
 use tracing_subscriber::fmt::format::{Writer, debug_fn};
 use tribunal_engine::broker::{STARTING, STOPPING};
-use tribunal_engine::driver::real::Hear;
+use tribunal_engine::driver::real::EventListener;
 use tribunal_engine::event::{Event, QuorumRole};
 use tribunal_engine::id::{DirectoryId, Endpoint, NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
@@ -61,13 +61,13 @@ fn field(line: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug) -> fmt::R
 
 /// Writes what processes note into the log.
 #[must_use]
-pub fn hear() -> Hear {
+pub fn hear() -> EventListener {
     hear_at(&[])
 }
 
 /// The same with commands that name these brokers.
 #[must_use]
-pub fn hear_at(bootstrap: &[Endpoint]) -> Hear {
+pub fn hear_at(bootstrap: &[Endpoint]) -> EventListener {
     let broker = bootstrap.first().map_or_else(|| "HOST:PORT".to_owned(), ToString::to_string);
     let roles = Mutex::new(BTreeMap::new());
     Arc::new(move |name, fact| match fact {

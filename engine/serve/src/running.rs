@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tracing::{error, info, warn};
 use tribunal_engine::driver::BootError;
 use tribunal_engine::driver::real::{
-    DataDirectory, Hear, Process, ProcessEnd, ProcessSettings, Publish, Report, raise_file_limit,
+    DataDirectory, EventListener, Process, ProcessEnd, ProcessSettings, Publish, Report, raise_file_limit,
 };
 use tribunal_engine::event::Event;
 use tribunal_engine::quorum::QuorumError;
@@ -156,8 +156,8 @@ impl Running {
     ///
     /// # Errors
     /// If the system refuses a thread, or enough files. What had started is stopped.
-    pub fn start(open: members::Open, hear: &Hear) -> Result<Running, ServeError> {
-        Running::start_with_metrics(open, hear, None)
+    pub fn start(open: members::Open, on_event: &EventListener) -> Result<Running, ServeError> {
+        Running::start_with_metrics(open, on_event, None)
     }
 
     /// The same, and every process gives its metrics to `publish`.
@@ -166,7 +166,7 @@ impl Running {
     /// As for [`Running::start`].
     pub fn start_with_metrics(
         open: members::Open,
-        hear: &Hear,
+        on_event: &EventListener,
         publish: Option<&Publish>,
     ) -> Result<Running, ServeError> {
         let (waker, wakes) = channel();
@@ -186,12 +186,12 @@ impl Running {
             waker: waker.clone(),
             _temporary: temporary,
         };
-        let hear: Hear = {
-            let (hear, said) = (hear.clone(), running.said.clone());
+        let on_event: EventListener = {
+            let (on_event, said) = (on_event.clone(), running.said.clone());
             Arc::new(move |name, fact| {
                 let is_taken = fact.is_ok_and(|event| Said::take(&said, name, event));
                 if !is_taken {
-                    hear(name, fact);
+                    on_event(name, fact);
                 }
             })
         };
@@ -206,7 +206,7 @@ impl Running {
                 let settings =
                     ProcessSettings { name: name.clone(), role, listener, directory: path.clone() };
                 let started =
-                    Process::start_with_metrics(settings, others, hear.clone(), tell, publish.cloned())
+                    Process::start_with_metrics(settings, others, on_event.clone(), tell, publish.cloned())
                         .map_err(ServeError::System);
                 match started {
                     Ok(process) => running.processes.insert(name.clone(), process),

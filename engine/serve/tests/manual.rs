@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 
-use tribunal_engine::driver::real::Hear;
+use tribunal_engine::driver::real::EventListener;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{DirectoryId, NodeId};
 use tribunal_engine::quorum::{ElectionState, QUORUM_STATE};
@@ -18,7 +18,7 @@ fn started(data: &Path, tell: &Sender<Event>) -> Running {
     let plan = ClusterPlan::new(3, None, 0, ServerProperties::default(), false).expect("a plan");
     let open = plan.open(&Data::Kept(data.to_owned())).expect("free ports");
     let tell = tell.clone();
-    let hear: Hear = Arc::new(move |_, fact| drop(fact.map(|event| tell.send(event.clone()))));
+    let hear: EventListener = Arc::new(move |_, fact| drop(fact.map(|event| tell.send(event.clone()))));
     Running::start(open, &hear).expect("threads")
 }
 

@@ -404,7 +404,7 @@ impl Quorum {
                 current_leader: LeaderIdAndEpoch { leader: self.settings.node, epoch: self.epoch() },
                 preferred_candidates: preferred_candidates.to_vec(),
             };
-            self.call(voter, Lane::Control, Call::Tell, request, effects);
+            self.call(voter, Lane::Control, Call::ReportListener, request, effects);
         }
     }
 

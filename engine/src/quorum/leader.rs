@@ -48,7 +48,7 @@ impl Quorum {
                 voter,
                 current_leader: self.current_leader(),
             };
-            self.call(voter, Lane::Control, Call::Tell, request, effects);
+            self.call(voter, Lane::Control, Call::ReportListener, request, effects);
         }
     }
 

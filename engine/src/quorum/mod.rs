@@ -135,7 +135,7 @@ enum DiskWait {
 enum Call {
     Vote(NodeId, Ballot),
     /// Of BeginQuorumEpoch or EndQuorumEpoch: only a higher epoch in it counts.
-    Tell,
+    ReportListener,
     Fetch,
 }
 
@@ -268,7 +268,7 @@ impl Quorum {
     /// True while another voter has yet to hear what this one told it.
     #[must_use]
     pub fn is_telling(&self) -> bool {
-        self.calls.values().any(|call| matches!(call, Call::Tell))
+        self.calls.values().any(|call| matches!(call, Call::ReportListener))
     }
 
     /// A connection is gone; replies to it are pointless.
@@ -319,7 +319,7 @@ impl Quorum {
     ) {
         match self.calls.remove(&token) {
             Some(Call::Vote(voter, ballot)) => self.on_vote(now, voter, ballot, &outcome, effects),
-            Some(Call::Tell) => self.on_told(now, &outcome, effects),
+            Some(Call::ReportListener) => self.on_told(now, &outcome, effects),
             Some(Call::Fetch) => self.on_fetched(now, token, outcome, effects),
             None => panic!("reply to a call that was never made"),
         }

@@ -28,14 +28,14 @@ const AHEAD_BYTES: usize = 4 << 20;
 const ENDPOINT_BYTES: usize = 28;
 
 /// One set of ports, with one for each broker.
-pub(crate) struct Door {
+pub(crate) struct ClientPorts {
     /// `None` for the clients of the stage itself, which get no faults and are not observed.
     pub(crate) client: Option<usize>,
     /// By the port of the broker itself.
     pub(crate) ports: BTreeMap<u16, u16>,
 }
 
-impl Door {
+impl ClientPorts {
     /// Every response has an address as the host and then the port, so no other byte of it needs to be understood.
     fn readdress(&self, bytes: &mut [u8]) {
         let (host, mut at) = (LOOPBACK.as_bytes(), 0);
@@ -107,12 +107,12 @@ impl Near<'_> {
 struct Connection<'s> {
     near: Near<'s>,
     far: TcpStream,
-    door: &'s Door,
+    door: &'s ClientPorts,
     broker: NodeId,
     witness: Option<Witness<'s>>,
 }
 
-pub(crate) async fn serve(shared: &Shared, stream: TcpStream, door: &Door, broker: NodeId, port: u16) {
+pub(crate) async fn serve(shared: &Shared, stream: TcpStream, door: &ClientPorts, broker: NodeId, port: u16) {
     let Some(far) = shared.connect(broker, port).await else { return };
     let near = Near { shared, stream, received: BytesMut::new(), closed: Rc::default() };
     let witness = door.client.map(|client| Witness {
@@ -276,7 +276,7 @@ mod tests {
     fn only_the_ports_of_brokers_are_replaced() {
         let address = |port: u32| [LOOPBACK.as_bytes(), &port.to_be_bytes()].concat();
         let mut bytes = [address(40_001), address(40_002), address(7), LOOPBACK.into()].concat();
-        Door { client: None, ports: BTreeMap::from([(40_001, 9092), (40_002, 40_001)]) }
+        ClientPorts { client: None, ports: BTreeMap::from([(40_001, 9092), (40_002, 40_001)]) }
             .readdress(&mut bytes);
         assert_eq!(bytes, [address(9092), address(40_001), address(7), LOOPBACK.into()].concat());
     }

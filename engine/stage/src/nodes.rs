@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 use tribunal_engine::driver::real::{
-    DataDirectory, Hear, Identity, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, Role,
-    Routes, incarnation, seed,
+    DataDirectory, EventListener, Identity, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report,
+    Role, Routes, incarnation, seed,
 };
 use tribunal_engine::event::Event;
 use tribunal_engine::id::NodeId;
@@ -18,7 +18,7 @@ use tribunal_serve::Member;
 use crate::{NodeState, State};
 
 /// What comes from the thread of a process.
-pub(crate) enum News {
+pub(crate) enum ProcessMessage {
     Event(Event),
     /// With the number of the node's start.
     Report(u64, Report),
@@ -26,9 +26,9 @@ pub(crate) enum News {
 
 /// Who listens to all nodes.
 #[derive(Clone)]
-pub(crate) struct Audience {
-    pub(crate) news: UnboundedSender<(NodeId, News)>,
-    pub(crate) hear: Hear,
+pub(crate) struct Listeners {
+    pub(crate) news: UnboundedSender<(NodeId, ProcessMessage)>,
+    pub(crate) on_event: EventListener,
     pub(crate) publish: Option<Publish>,
 }
 
@@ -115,7 +115,7 @@ impl Node {
     }
 
     /// Starts, pauses or resumes it, as its faults allow.
-    pub(crate) fn adjust(&mut self, audience: &Audience) {
+    pub(crate) fn adjust(&mut self, audience: &Listeners) {
         if self.state() == NodeState::Down
             && self.held_down == 0
             && self.failure.is_none()
@@ -130,7 +130,7 @@ impl Node {
         }
     }
 
-    fn start(&mut self, audience: &Audience) -> io::Result<()> {
+    fn start(&mut self, audience: &Listeners) -> io::Result<()> {
         let directory = self
             .directory
             .take()
@@ -146,19 +146,19 @@ impl Node {
                     settings.rng = Rng::from_seed(rng.next_u64());
                 }
             }
-            let Audience { news, hear, publish } = audience.clone();
+            let Listeners { news, on_event, publish } = audience.clone();
             let (reports, start) = (news.clone(), self.starts);
-            let hear: Hear = Arc::new(move |name, fact| {
+            let on_event: EventListener = Arc::new(move |name, fact| {
                 if let Some(event) = fact.ok().filter(|event| State::wants(event)) {
-                    _ = news.send((id, News::Event(event.clone())));
+                    _ = news.send((id, ProcessMessage::Event(event.clone())));
                 }
-                hear(name, fact);
+                on_event(name, fact);
             });
-            let tell = Arc::new(move |report| _ = reports.send((id, News::Report(start, report))));
+            let tell = Arc::new(move |report| _ = reports.send((id, ProcessMessage::Report(start, report))));
             let (name, role, listener) = (slot.name.clone(), slot.role.clone(), slot.listener.try_clone()?);
             let settings = ProcessSettings { name, role, listener, directory: self.path.clone() };
             slot.process =
-                Some(Process::start_with_routes(settings, self.routes.clone(), hear, tell, publish)?);
+                Some(Process::start_with_routes(settings, self.routes.clone(), on_event, tell, publish)?);
         }
         self.directory = Some(directory);
         Ok(())
@@ -203,7 +203,7 @@ impl Node {
         self.failure = Some(why);
     }
 
-    pub(crate) fn hear(&mut self, start: u64, report: Report) {
+    pub(crate) fn on_event(&mut self, start: u64, report: Report) {
         match report {
             _ if start != self.starts => {}
             Report::Ready { name } => {

@@ -9,15 +9,15 @@ use std::time::{Duration, Instant};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tribunal_engine::client::Kafka;
-use tribunal_engine::driver::real::{Hear, Publish, RealPlatform, listen, raise_file_limit};
+use tribunal_engine::driver::real::{EventListener, Publish, RealPlatform, listen, raise_file_limit};
 use tribunal_engine::id::{Endpoint, NodeId};
 use tribunal_serve::{ClusterPlan, Data, ServeError};
 
 use crate::folder::Folder;
-use crate::gateway::{self, Door};
+use crate::gateway::{self, ClientPorts};
 use crate::journal::Journal;
 use crate::links::LinkRule;
-use crate::nodes::{Audience, News, Node};
+use crate::nodes::{Listeners, Node, ProcessMessage};
 use crate::requests::ActiveRule;
 use crate::{Entry, Fact, NodeState, State};
 
@@ -74,7 +74,7 @@ pub struct Options {
     /// So many sets of ports tell clients apart.
     pub clients: usize,
     /// Hears the events of all nodes.
-    pub hear: Hear,
+    pub on_event: EventListener,
     /// Gets their metrics.
     pub publish: Option<Publish>,
 }
@@ -82,8 +82,8 @@ pub struct Options {
 pub(crate) struct Shared {
     began: Instant,
     nodes: RefCell<BTreeMap<NodeId, Node>>,
-    audience: Audience,
-    news: RefCell<UnboundedReceiver<(NodeId, News)>>,
+    audience: Listeners,
+    news: RefCell<UnboundedReceiver<(NodeId, ProcessMessage)>>,
     journal: RefCell<Journal>,
     pub(crate) broker_ports: BTreeMap<NodeId, u16>,
     /// `bootstrap.servers` of each client, and last of the stage's own.
@@ -125,11 +125,13 @@ impl Shared {
             std::future::poll_fn(|context| self.news.borrow_mut().poll_recv(context)).await
         {
             match news {
-                News::Event(event) => {
+                ProcessMessage::Event(event) => {
                     let facts = self.state.borrow_mut().take(node, event);
                     facts.into_iter().for_each(|fact| self.note(fact));
                 }
-                News::Report(start, report) => self.change(node, |node| node.hear(start, report)),
+                ProcessMessage::Report(start, report) => {
+                    self.change(node, |node| node.on_event(start, report))
+                }
             }
         }
     }
@@ -207,7 +209,7 @@ impl Stage {
         let shared = Rc::new(Shared {
             began: Instant::now(),
             nodes: RefCell::new(nodes.into_iter().map(|node| (node.id(), node)).collect()),
-            audience: Audience { news, hear: options.hear, publish: options.publish },
+            audience: Listeners { news, on_event: options.on_event, publish: options.publish },
             news: RefCell::new(heard),
             journal: RefCell::default(),
             addresses: doors.iter().map(address).collect(),
@@ -230,7 +232,7 @@ impl Stage {
         for (index, listeners) in doors.into_iter().enumerate() {
             let ports =
                 shared.broker_ports.values().copied().zip(listeners.iter().map(|(port, _)| *port)).collect();
-            let door = Rc::new(Door { client: (index < options.clients).then_some(index), ports });
+            let door = Rc::new(ClientPorts { client: (index < options.clients).then_some(index), ports });
             for ((broker, port), (_, listener)) in shared.broker_ports.clone().into_iter().zip(listeners) {
                 let own = (Rc::clone(&shared), Rc::clone(&door));
                 accept(listener, move |stream| {

@@ -35,9 +35,9 @@ const READ_BYTES: usize = 16 * 1024;
 
 /// Buffers that readers are done with. A message travels in the buffer that it was written into, and its sender gets one of these.
 #[derive(Default)]
-pub(crate) struct Spares(RefCell<Vec<BytesMut>>);
+pub(crate) struct BufferPool(RefCell<Vec<BytesMut>>);
 
-impl Spares {
+impl BufferPool {
     const COUNT_MAX: usize = 16;
     const BYTES_MIN: usize = 2 * 1024;
     const BYTES_MAX: usize = 16 * 1024;
@@ -168,7 +168,7 @@ impl Flow {
     }
 
     /// Takes what the sender writes, as far as its socket has room.
-    pub(crate) fn write(&self, context: &Context<'_>, bytes: &[u8], spares: &Spares) -> Poll<usize> {
+    pub(crate) fn write(&self, context: &Context<'_>, bytes: &[u8], spares: &BufferPool) -> Poll<usize> {
         let (outgoing, room) = (&mut *self.outgoing.borrow_mut(), self.window.borrow().limits().unsent);
         let taken = bytes.len().min(room.saturating_sub(outgoing.bytes.len()));
         if taken == 0 && !bytes.is_empty() {
@@ -183,7 +183,7 @@ impl Flow {
     }
 
     /// Takes the sender's buffer and leaves another, unless something waits to be sent or the socket has no room for it.
-    pub(crate) fn take_whole(&self, buffer: &mut BytesMut, spares: &Spares) -> bool {
+    pub(crate) fn take_whole(&self, buffer: &mut BytesMut, spares: &BufferPool) -> bool {
         let outgoing = &mut *self.outgoing.borrow_mut();
         let fits = outgoing.bytes.is_empty() && buffer.len() <= self.window.borrow().limits().unsent;
         if fits {
@@ -265,7 +265,7 @@ impl Flow {
         &self,
         context: &Context<'_>,
         buffer: &mut ReadBuf<'_>,
-        spares: &Spares,
+        spares: &BufferPool,
     ) -> Poll<usize> {
         let incoming = &mut *self.incoming.borrow_mut();
         let before = buffer.filled().len();
@@ -295,7 +295,7 @@ impl Flow {
         &self,
         context: &Context<'_>,
         buffer: &mut BytesMut,
-        spares: &Spares,
+        spares: &BufferPool,
     ) -> Poll<usize> {
         let incoming = &mut *self.incoming.borrow_mut();
         let (mut read, most) = (0, READ_BYTES.max(buffer.len()));
@@ -310,7 +310,7 @@ impl Flow {
                 buffer.unsplit(message);
             } else if reclaim(buffer) {
                 spares.keep(std::mem::replace(buffer, message));
-            } else if buffer.capacity() > 0 && message.len() < Spares::BYTES_MAX / 4 {
+            } else if buffer.capacity() > 0 && message.len() < BufferPool::BYTES_MAX / 4 {
                 // A reader that keeps its frames would keep a whole buffer for each small one.
                 make_room(buffer);
                 buffer.extend_from_slice(&message);

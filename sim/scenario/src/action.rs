@@ -15,7 +15,7 @@ use super::diagnostic::Sink;
 use super::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use super::distribution::Distribution;
 use super::file_loss::{FileLoss, FileLossKind};
-use super::plan::{Alteration, Altered, Strike};
+use super::plan::{Alteration, Altered, Injection};
 use super::read::Section;
 use super::request_fault::{RequestFault, RequestFaultKind};
 use super::target::{Target, TargetExpr};
@@ -152,7 +152,7 @@ pub enum Action {
         /// The site in which it acts; `None` if it acts between sites.
         site: Option<String>,
         /// The strike as it was written.
-        strike: Box<Strike>,
+        injection: Box<Injection>,
     },
 }
 
@@ -545,8 +545,8 @@ const fn named() -> [(&'static str, &'static str); TABLE.len()] {
 
 impl Action {
     fn row(&self) -> &'static Row {
-        if let Action::Elsewhere { strike, .. } = self {
-            return strike.action.row();
+        if let Action::Elsewhere { injection, .. } = self {
+            return injection.action.row();
         }
         TABLE.iter().find(|row| (row.is)(self)).expect("every action has a row")
     }
@@ -611,11 +611,11 @@ impl Action {
             }
             Action::ClockDrift { ppm } => format!("{name} ({:+}%) of {targets}", *ppm as f64 / 1e4),
             Action::FailOver { to } => format!("{name} of {targets} to {to}"),
-            Action::Elsewhere { site, strike } => {
-                let site = site.as_ref().filter(|_| !matches!(strike.targets.0[..], [Target::Site(_)]));
+            Action::Elsewhere { site, injection } => {
+                let site = site.as_ref().filter(|_| !matches!(injection.targets.0[..], [Target::Site(_)]));
                 format!(
                     "{}{}",
-                    strike.action.told(&strike.targets),
+                    injection.action.told(&injection.targets),
                     site.map(|site| format!(" in {site}")).unwrap_or_default()
                 )
             }
@@ -649,7 +649,7 @@ impl Action {
             Action::Disk(_) => Some("disk operation"),
             Action::Requests(_) => Some("request"),
             Action::AlterConfig(_) => Some("setting"),
-            Action::Elsewhere { strike, .. } => strike.action.counts(),
+            Action::Elsewhere { injection, .. } => injection.action.counts(),
             _ => None,
         }
     }

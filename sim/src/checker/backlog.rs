@@ -79,14 +79,15 @@ impl<'a, 'r> Ending<'a, 'r> {
     fn reassignments_move(&self) -> bool {
         let unfinished =
             self.run.faults.iter().filter(|fault| fault.began.is_some() && fault.ended.is_none());
-        let copies =
-            unfinished.map(|fault| match fault.planned(self.run.plan).map(|(_, strike)| &strike.action) {
+        let copies = unfinished.map(|fault| {
+            match fault.planned(self.run.plan).map(|(_, injection)| &injection.action) {
                 Some(Action::Reassign { partition, replicas }) => self
                     .run
                     .partition(partition)
                     .is_some_and(|state| replicas.iter().any(|replica| self.catches_up(state, *replica))),
                 _ => false,
-            });
+            }
+        });
         copies.min() == Some(true)
     }
 

@@ -30,7 +30,9 @@ use super::found::Found;
 use super::{Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
-use crate::evidence::view::{ClusterView, Happening, PartitionView, Rot, What, partition_of};
+use crate::evidence::view::{
+    BitFlip, ClusterEvent, ClusterEventKind, ClusterView, PartitionView, partition_of,
+};
 use crate::ledger::Scope;
 
 /// What is remembered of a partition.
@@ -63,8 +65,8 @@ impl Checker for HighWatermarkNeverBack {
         Guarantee::HighWatermarkNeverBack
     }
 
-    fn on_happening(&mut self, view: &ClusterView, happening: &Happening) {
-        let What::Event(event) = &happening.what else { return };
+    fn on_happening(&mut self, view: &ClusterView, cluster_event: &ClusterEvent) {
+        let ClusterEventKind::Event(event) = &cluster_event.what else { return };
         let relevant = matches!(
             event,
             Event::BecameLeader { .. }
@@ -75,7 +77,7 @@ impl Checker for HighWatermarkNeverBack {
         );
         let Some(partition) = partition_of(event).filter(|_| relevant) else { return };
         let Some(state) = view.partitions.get(partition) else { return };
-        self.look(happening, event, partition, state, &view.rot);
+        self.look(cluster_event, event, partition, state, &view.rot);
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
@@ -102,11 +104,11 @@ impl Checker for HighWatermarkNeverBack {
 impl HighWatermarkNeverBack {
     fn look(
         &mut self,
-        happening: &Happening,
+        cluster_event: &ClusterEvent,
         event: &Event,
         partition: &TopicPartition,
         state: &PartitionView,
-        rot: &[Rot],
+        rot: &[BitFlip],
     ) {
         let Some((leader, replica)) = state.legitimate_leader() else { return };
         let Some(epoch) = replica.leads else { return };
@@ -114,7 +116,7 @@ impl HighWatermarkNeverBack {
         self.checked += 1;
         // Its own word for where it begins: after a power failure its log may be longer than what is known of it.
         let begins = match event {
-            Event::BecameLeader { start, .. } if happening.node == Some(leader) => Some(*start),
+            Event::BecameLeader { start, .. } if cluster_event.node == Some(leader) => Some(*start),
             _ => (watch.epoch != epoch).then(|| replica.end()),
         };
         if let Some(start) = begins {
@@ -132,7 +134,7 @@ impl HighWatermarkNeverBack {
                 state.are_one(&BatchId { epoch, ..*one }, other)
             };
             if let Some((offset, text)) = gone(watch, partition, (leader, epoch, start), batch_at, are_one) {
-                self.found.add(|| violation(happening.at, partition, leader, offset, text));
+                self.found.add(|| violation(cluster_event.at, partition, leader, offset, text));
                 watch.mark = watch.mark.min(start);
                 watch.last = replica.batch_at(watch.mark.plus(-1)).copied();
             }
@@ -146,7 +148,7 @@ impl HighWatermarkNeverBack {
                 "{partition}: broker {leader}, the leader in epoch {epoch}, reports high watermark {high_watermark}, although it had already reached {}",
                 watch.mark
             );
-            self.found.add(|| violation(happening.at, partition, leader, high_watermark, text));
+            self.found.add(|| violation(cluster_event.at, partition, leader, high_watermark, text));
             watch.mark = high_watermark;
             watch.last = replica.batch_at(high_watermark.plus(-1)).copied();
         } else if high_watermark > watch.mark {

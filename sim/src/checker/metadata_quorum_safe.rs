@@ -20,7 +20,7 @@ use tribunal_scenario::Guarantee;
 use super::found::Found;
 use super::{Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
-use crate::evidence::view::{ClusterView, Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView};
 use crate::ledger::{Entry, Harm};
 
 /// The checker.
@@ -37,7 +37,7 @@ pub struct MetadataQuorumSafe {
 }
 
 impl MetadataQuorumSafe {
-    fn leads(&mut self, happening: &Happening, voter: NodeId, epoch: LeaderEpoch) {
+    fn leads(&mut self, cluster_event: &ClusterEvent, voter: NodeId, epoch: LeaderEpoch) {
         let boot = self.boots.get(&voter).copied().unwrap_or(0);
         let (first, first_boot) = *self.leaders.entry(epoch).or_insert((voter, boot));
         if (first, first_boot) == (voter, boot) {
@@ -48,10 +48,10 @@ impl MetadataQuorumSafe {
         } else {
             format!("controllers {first} and {voter} both lead epoch {epoch} of the metadata quorum")
         };
-        self.found.add(|| violation(happening, voter, None, text));
+        self.found.add(|| violation(cluster_event, voter, None, text));
     }
 
-    fn commits(&mut self, happening: &Happening, voter: NodeId, batch: BatchId) {
+    fn commits(&mut self, cluster_event: &ClusterEvent, voter: NodeId, batch: BatchId) {
         let before = self.committed.range(..=batch.last).next_back();
         match before.map(|(_, known)| *known) {
             Some((known, _)) if known == batch => {}
@@ -60,7 +60,7 @@ impl MetadataQuorumSafe {
                     "controller {voter} committed metadata offsets {}..{} of epoch {} where controller {first} had committed offsets {}..{} of epoch {}",
                     batch.base, batch.last, batch.epoch, known.base, known.last, known.epoch
                 );
-                self.found.add(|| violation(happening, voter, Some(batch.base), text));
+                self.found.add(|| violation(cluster_event, voter, Some(batch.base), text));
             }
             _ => {
                 self.committed.insert(batch.base, (batch, voter));
@@ -69,8 +69,8 @@ impl MetadataQuorumSafe {
     }
 }
 
-fn violation(happening: &Happening, voter: NodeId, offset: Option<Offset>, text: String) -> Violation {
-    Violation { at: Some(happening.at), offset, broker: Some(voter), ..Violation::saying(text) }
+fn violation(cluster_event: &ClusterEvent, voter: NodeId, offset: Option<Offset>, text: String) -> Violation {
+    Violation { at: Some(cluster_event.at), offset, broker: Some(voter), ..Violation::saying(text) }
 }
 
 impl Checker for MetadataQuorumSafe {
@@ -78,17 +78,17 @@ impl Checker for MetadataQuorumSafe {
         Guarantee::MetadataQuorumSafe
     }
 
-    fn on_happening(&mut self, _view: &ClusterView, happening: &Happening) {
-        let Some(node) = happening.node else { return };
-        match &happening.what {
-            What::Started => *self.boots.entry(node).or_default() += 1,
-            What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, epoch, .. }) => {
+    fn on_happening(&mut self, _view: &ClusterView, cluster_event: &ClusterEvent) {
+        let Some(node) = cluster_event.node else { return };
+        match &cluster_event.what {
+            ClusterEventKind::Started => *self.boots.entry(node).or_default() += 1,
+            ClusterEventKind::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, epoch, .. }) => {
                 self.checked += 1;
-                self.leads(happening, node, *epoch);
+                self.leads(cluster_event, node, *epoch);
             }
-            What::Event(Event::MetadataCommitted { batch }) => {
+            ClusterEventKind::Event(Event::MetadataCommitted { batch }) => {
                 self.checked += 1;
-                self.commits(happening, node, *batch);
+                self.commits(cluster_event, node, *batch);
             }
             _ => {}
         }
@@ -97,14 +97,14 @@ impl Checker for MetadataQuorumSafe {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         // Nodes that note what is committed keep it, and wait for an operator.
         if !run.plan.protocol.quorum_memory.notes_committed() {
-            for happening in &run.view.happenings {
-                if let (Some(node), What::Event(Event::MetadataRefused { controller, to, .. })) =
-                    (happening.node, &happening.what)
+            for cluster_event in &run.view.cluster_events {
+                if let (Some(node), ClusterEventKind::Event(Event::MetadataRefused { controller, to, .. })) =
+                    (cluster_event.node, &cluster_event.what)
                 {
                     let text = format!(
                         "controller {controller} is the quorum leader but lacks metadata that node {node} knows to be committed"
                     );
-                    self.found.add(|| violation(happening, node, Some(*to), text));
+                    self.found.add(|| violation(cluster_event, node, Some(*to), text));
                 }
             }
         }
@@ -177,10 +177,10 @@ mod tests {
     #[test]
     fn a_leader_that_restarts_in_its_epoch_is_found() {
         let violated = violations(|sample| {
-            sample.process(100, What::Started);
+            sample.process(100, ClusterEventKind::Started);
             leads(sample, 100, 1);
-            sample.process(100, What::Crashed);
-            sample.process(100, What::Started);
+            sample.process(100, ClusterEventKind::Crashed);
+            sample.process(100, ClusterEventKind::Started);
             leads(sample, 100, 1);
         });
         assert_eq!(violated, 1);
@@ -215,7 +215,7 @@ mod tests {
         let violated = violations(|sample| {
             commits(sample, 100, 0, 2, 7);
             commits(sample, 100, 3, 4, 7);
-            sample.process(100, What::Started);
+            sample.process(100, ClusterEventKind::Started);
             commits(sample, 100, 0, 2, 7);
             commits(sample, 100, 3, 4, 7);
         });

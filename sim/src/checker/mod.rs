@@ -17,7 +17,7 @@ use tribunal_stream_model::Kind;
 
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId};
-use crate::evidence::view::{ClusterView, Happening};
+use crate::evidence::view::{ClusterEvent, ClusterView};
 use crate::ledger::Ledger;
 
 mod backlog;
@@ -86,7 +86,7 @@ pub enum Case {
     /// What a coordinator took went back, or is not known any more.
     Stored(group::Stored),
     /// A group did not get further.
-    Standstill(group::groups_progress::Standstill),
+    GroupStall(group::groups_progress::GroupStall),
     /// A rebalance of this group had not ended at this time, when it had to.
     Overdue(String, Instant),
     /// A record of a transaction counts and should not, or the other way round.
@@ -176,8 +176,8 @@ pub trait Checker {
     fn guarantee(&self) -> Guarantee;
 
     /// Sees a happening; `view` is as it is after it.
-    fn on_happening(&mut self, view: &ClusterView, happening: &Happening) {
-        let _ = (view, happening);
+    fn on_happening(&mut self, view: &ClusterView, cluster_event: &ClusterEvent) {
+        let _ = (view, cluster_event);
     }
 
     /// Gives everything that was found, when the run is over.

@@ -29,7 +29,7 @@ use super::found::Found;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Pending, Recovery, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
-use crate::evidence::view::{Phase, What};
+use crate::evidence::view::{ClusterEventKind, Phase};
 use crate::ledger::{Harm, Scope};
 
 /// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
@@ -203,8 +203,8 @@ fn time_for_throttle(run: &FinishedRun<'_>, pending: &[Pending]) -> Duration {
     let throttled = run.plan.topics.iter().filter(|it| it.is_throttled());
     let mut copies: BTreeMap<_, u64> =
         throttled.map(|it| (&it.name, it.replication.unsigned_abs().into())).collect();
-    for strike in run.plan.faults.iter().flat_map(|fault| &fault.strikes) {
-        if let Action::Reassign { partition, replicas } = &strike.action
+    for injection in run.plan.faults.iter().flat_map(|fault| &fault.injections) {
+        if let Action::Reassign { partition, replicas } = &injection.action
             && let Some(copies) = copies.get_mut(&partition.topic)
         {
             *copies = (*copies).max(replicas.len() as u64);
@@ -229,9 +229,11 @@ fn time_for_throttle(run: &FinishedRun<'_>, pending: &[Pending]) -> Duration {
 /// and those of each replica at its start and after each start of a broker.
 fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
     let mut syncs: BTreeMap<NodeId, i64> = BTreeMap::new();
-    let under_load = run.view.happenings.iter().skip_while(|it| it.what != What::Phase(Phase::Load));
-    let openings =
-        1 + under_load.map(|it| i64::from(it.what == What::Started && it.node.is_some())).sum::<i64>();
+    let under_load =
+        run.view.cluster_events.iter().skip_while(|it| it.what != ClusterEventKind::Phase(Phase::Load));
+    let openings = 1 + under_load
+        .map(|it| i64::from(it.what == ClusterEventKind::Started && it.node.is_some()))
+        .sum::<i64>();
     for (partition, state) in &run.view.partitions {
         let Some(topic) = run.plan.topics.iter().find(|topic| topic.name == partition.topic) else {
             continue;
@@ -260,7 +262,7 @@ mod tests {
     use super::*;
     use crate::checker::sample::Sample;
     use crate::evidence::history::SendOutcome;
-    use crate::evidence::view::Happening;
+    use crate::evidence::view::ClusterEvent;
 
     fn orders() -> TopicPartition {
         TopicPartition::new("orders", 0)
@@ -321,7 +323,11 @@ mod tests {
         (open.placed, open.outcome) = (Some(PartitionIndex(partition)), SendOutcome::Pending);
         let state = sample.view.partitions.get_mut(&sample.partition).expect("the sample's partition");
         state.readable.push((second(served), Offset(1)));
-        sample.view.take(&Happening { at: second(50), node: None, what: What::Phase(Phase::FinalRead) });
+        sample.view.take(&ClusterEvent {
+            at: second(50),
+            node: None,
+            what: ClusterEventKind::Phase(Phase::FinalRead),
+        });
         sample
     }
 
@@ -382,7 +388,7 @@ mod tests {
         let producer = sample.producer(Acks::All);
         sample.unknown(producer);
         let at = sample.tick();
-        sample.view.take(&Happening { at, node: None, what: What::Phase(Phase::FinalRead) });
+        sample.view.take(&ClusterEvent { at, node: None, what: ClusterEventKind::Phase(Phase::FinalRead) });
         sample.history.sends[0][0].completed = Some(sample.tick());
         assert_eq!(sample.finish(Recovers).violated(), 1);
     }

@@ -31,7 +31,9 @@ use super::found::Found;
 use super::{Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
-use crate::evidence::view::{ClusterView, Cut, Happening, PartitionView, ReplicaView, What, holds};
+use crate::evidence::view::{
+    ClusterEvent, ClusterEventKind, ClusterView, Cut, PartitionView, ReplicaView, holds,
+};
 
 /// Up to where each pair (lower id first) is known to agree.
 type Agreed = BTreeMap<(NodeId, NodeId), Offset>;
@@ -49,8 +51,10 @@ impl Checker for ReplicasIdentical {
         Guarantee::ReplicasIdenticalBelowHighWatermark
     }
 
-    fn on_happening(&mut self, view: &ClusterView, happening: &Happening) {
-        let (What::Event(event), Some(broker)) = (&happening.what, happening.node) else { return };
+    fn on_happening(&mut self, view: &ClusterView, cluster_event: &ClusterEvent) {
+        let (ClusterEventKind::Event(event), Some(broker)) = (&cluster_event.what, cluster_event.node) else {
+            return;
+        };
         match event {
             Event::Truncated { partition, .. } | Event::Recovered { partition, .. } => {
                 let Some(replica) = view.partitions.get(partition).and_then(|p| p.replicas.get(&broker))
@@ -66,7 +70,7 @@ impl Checker for ReplicasIdentical {
             }
             Event::HighWatermark { partition, .. } => {
                 if let Some(state) = view.partitions.get(partition) {
-                    self.compare_with_others(happening.at, partition, state, broker);
+                    self.compare_with_others(cluster_event.at, partition, state, broker);
                 }
             }
             _ => {}
@@ -391,9 +395,9 @@ mod tests {
     #[test]
     fn a_replica_that_is_down_has_no_high_watermark() {
         let mut sample = two_alike();
-        sample.process(1, What::PowerLost);
+        sample.process(1, ClusterEventKind::PowerLost);
         sample.append(3, 0, 0, 6, true);
-        sample.process(2, What::Crashed);
+        sample.process(2, ClusterEventKind::Crashed);
         sample.high_watermark(3, 1);
         assert_eq!(sample.finding().violated(), 0);
     }

@@ -21,7 +21,7 @@ use super::{Checker, Excuse, Finding, FinishedRun, Known, Recovery, Violation};
 use crate::evidence::damage::{Damage, DamageKind};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
-use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, Rot, What};
+use crate::evidence::view::{BitFlip, ClusterEvent, ClusterEventKind, ClusterView, PartitionView, Phase};
 use crate::judge::promise::{Verdict, judge};
 use crate::ledger::{Evidence, Ledger, Listener};
 use crate::run::RunOutcome;
@@ -63,7 +63,7 @@ topics = ["orders"]
 
 /// What the ledger hears.
 enum Heard {
-    Happening(Happening),
+    ClusterEvent(ClusterEvent),
     Damage(Damage),
     Start(Instant, NodeId, Offset),
 }
@@ -149,12 +149,15 @@ impl Sample {
     pub(crate) fn ledger(&self) -> Ledger {
         let mut listener = Listener::new(&self.plan);
         for broker in 1..=i32::from(self.plan.topics[0].replication) {
-            let what = What::Event(Event::Recovered { partition: self.partition.clone(), end: Offset::ZERO });
-            listener.hear(&Happening { at: Instant::START, node: Some(NodeId(broker)), what });
+            let what = ClusterEventKind::Event(Event::Recovered {
+                partition: self.partition.clone(),
+                end: Offset::ZERO,
+            });
+            listener.hear(&ClusterEvent { at: Instant::START, node: Some(NodeId(broker)), what });
         }
         for heard in &self.heard {
             match heard {
-                Heard::Happening(happening) => listener.hear(happening),
+                Heard::ClusterEvent(cluster_event) => listener.hear(cluster_event),
                 Heard::Damage(damage) => listener.take_damage(std::slice::from_ref(damage)),
                 Heard::Start(at, broker, start) => listener.take_start(*at, &self.partition, *broker, *start),
             }
@@ -305,8 +308,16 @@ impl Sample {
             plan(&[("[run]", &format!("fault.one = {{ at = \"1s\", {keys} }}\n[run]"))]).faults;
         let (name, began) = ("one".to_owned(), Some(self.tick()));
         let targets = brokers.iter().map(|broker| format!("broker {broker}")).collect();
-        self.faults.push(FaultRecord { name, firing: None, strike: 0, began, ended: began, targets, struck });
-        if let Action::LoseFiles(loss) = self.plan.faults[0].strikes[0].action.clone() {
+        self.faults.push(FaultRecord {
+            name,
+            firing: None,
+            injection: 0,
+            began,
+            ended: began,
+            targets,
+            struck,
+        });
+        if let Action::LoseFiles(loss) = self.plan.faults[0].injections[0].action.clone() {
             brokers
                 .iter()
                 .for_each(|broker| self.damage(*broker, &self.segment(), DamageKind::Removed(loss.kind)));
@@ -324,7 +335,7 @@ impl Sample {
     /// A bit rots in a file of a broker.
     pub(crate) fn rots(&mut self, broker: i32, file: &str) {
         let at = self.tick();
-        self.view.rot.push(Rot { at, node: NodeId(broker), file: file.into() });
+        self.view.rot.push(BitFlip { at, node: NodeId(broker), file: file.into() });
         self.damage(broker, file, DamageKind::Corrupted);
     }
 
@@ -363,12 +374,12 @@ impl Sample {
             .for_each(|state| (state.min_insync_replicas, state.highest_min_insync_replicas) = (min, min));
     }
 
-    pub(crate) fn take(&mut self, happening: Happening) {
-        self.view.take(&happening);
+    pub(crate) fn take(&mut self, cluster_event: ClusterEvent) {
+        self.view.take(&cluster_event);
         if let Some(checker) = &mut self.checker {
-            checker.on_happening(&self.view, &happening);
+            checker.on_happening(&self.view, &cluster_event);
         }
-        self.heard.push(Heard::Happening(happening));
+        self.heard.push(Heard::ClusterEvent(cluster_event));
     }
 
     /// The scenario allows unclean elections, a fault cuts the leader off, and a broker is elected from outside the ISR.
@@ -385,14 +396,14 @@ impl Sample {
     }
 
     /// Something happened to a process.
-    pub(crate) fn process(&mut self, broker: i32, what: What) {
+    pub(crate) fn process(&mut self, broker: i32, what: ClusterEventKind) {
         let at = self.tick();
-        self.take(Happening { at, node: Some(NodeId(broker)), what });
+        self.take(ClusterEvent { at, node: Some(NodeId(broker)), what });
     }
 
     /// A broker said something.
     pub(crate) fn event(&mut self, broker: i32, event: Event) {
-        self.process(broker, What::Event(event));
+        self.process(broker, ClusterEventKind::Event(event));
     }
 
     /// The controller elects a leader, and the leader takes over.
@@ -415,7 +426,7 @@ impl Sample {
         self.time_is(when - 1);
         let at = Instant::from_nanos(self.now);
         let mut tell = |broker: i32, event: Event| {
-            self.take(Happening { at, node: Some(NodeId(broker)), what: What::Event(event) });
+            self.take(ClusterEvent { at, node: Some(NodeId(broker)), what: ClusterEventKind::Event(event) });
         };
         let (all, log, epoch) = ([1, 2, 3].map(NodeId).to_vec(), || partition.clone(), LeaderEpoch(70));
         let (leader, batch) = (Some(NodeId(1)), BatchId { base: Offset(0), last: Offset(0), epoch, crc: 0 });
@@ -435,7 +446,7 @@ impl Sample {
         });
         tell(1, Event::HighWatermark { partition: log(), high_watermark: Offset(1) });
         for broker in (1..=3).filter(|_| by_power) {
-            self.take(Happening { at, node: Some(NodeId(broker)), what: What::PowerLost });
+            self.take(ClusterEvent { at, node: Some(NodeId(broker)), what: ClusterEventKind::PowerLost });
             self.damage(
                 broker,
                 &format!("{}-{}/0.log", partition.topic, partition.partition),
@@ -507,8 +518,8 @@ impl Sample {
 
     /// A broker stops in good order. When it is back it sets its log aside, and begins an empty one.
     pub(crate) fn comes_back_without_its_log(&mut self, broker: i32) {
-        self.process(broker, What::Stopped);
-        self.process(broker, What::Started);
+        self.process(broker, ClusterEventKind::Stopped);
+        self.process(broker, ClusterEventKind::Started);
         let (partition, directory) = (self.partition.clone(), "orders-0.1-stray".to_owned());
         self.event(broker, Event::ReplicaSetAside { partition, end: Offset(1), directory });
         self.event(broker, Event::Recovered { partition: self.partition.clone(), end: Offset::ZERO });
@@ -516,15 +527,15 @@ impl Sample {
 
     /// A machine loses power and comes back with its log up to `end`. Nothing of it was durable.
     pub(crate) fn power_cycle(&mut self, broker: i32, end: i64) {
-        self.process(broker, What::PowerLost);
-        let mut actions = self.plan.faults.iter().map(|fault| &fault.strikes[0].action);
+        self.process(broker, ClusterEventKind::PowerLost);
+        let mut actions = self.plan.faults.iter().map(|fault| &fault.injections[0].action);
         let lied = actions.any(|action| matches!(action, Action::Disk(disk) if matches!(disk.kind, DiskFaultKind::FsyncLies { .. })));
         self.damage(
             broker,
             &self.segment(),
             if lied { DamageKind::FlushLied } else { DamageKind::Unflushed },
         );
-        self.process(broker, What::Started);
+        self.process(broker, ClusterEventKind::Started);
         let partition = self.partition.clone();
         self.event(broker, Event::Recovered { partition, end: Offset(end) });
     }

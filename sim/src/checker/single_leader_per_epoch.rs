@@ -16,7 +16,7 @@ use tribunal_scenario::Guarantee;
 
 use super::found::Found;
 use super::{Checker, Finding, FinishedRun, Violation};
-use crate::evidence::view::{ClusterView, Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView};
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -32,8 +32,10 @@ impl Checker for SingleLeaderPerEpoch {
         Guarantee::SingleLeaderPerEpoch
     }
 
-    fn on_happening(&mut self, _view: &ClusterView, happening: &Happening) {
-        let (What::Event(event), Some(broker)) = (&happening.what, happening.node) else { return };
+    fn on_happening(&mut self, _view: &ClusterView, cluster_event: &ClusterEvent) {
+        let (ClusterEventKind::Event(event), Some(broker)) = (&cluster_event.what, cluster_event.node) else {
+            return;
+        };
         let (partition, epoch, offset, did) = match event {
             Event::BecameLeader { partition, epoch, start, .. } => {
                 (partition, *epoch, *start, "became leader")
@@ -55,7 +57,7 @@ impl Checker for SingleLeaderPerEpoch {
                     "{partition}: broker {broker} {did} in epoch {epoch} at offset {offset}, but broker {first} was the leader of that epoch"
                 );
                 Violation {
-                    at: Some(happening.at),
+                    at: Some(cluster_event.at),
                     partition: Some(partition.clone()),
                     offset: Some(offset),
                     broker: Some(broker),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
-use tribunal_scenario::plan::{FaultPlan, Strike};
+use tribunal_scenario::plan::{FaultPlan, Injection};
 
 /// One time that a fault of the plan fired in this run, or the fact that it never did.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -13,8 +13,8 @@ pub struct FaultRecord {
     pub name: String,
     /// Which time, from 1; `None` for a fault that can only fire once.
     pub firing: Option<u32>,
-    /// Index of what it did into [`FaultPlan::strikes`].
-    pub strike: usize,
+    /// Index of what it did into [`FaultPlan::injections`].
+    pub injection: usize,
     /// When it began; `None` if it never fired.
     pub began: Option<Instant>,
     /// When it ended; `None` if it never fired.
@@ -37,9 +37,9 @@ impl FaultRecord {
 
     /// The fault of the plan, and what it did.
     #[must_use]
-    pub fn planned<'p>(&self, plan: &'p Plan) -> Option<(&'p FaultPlan, &'p Strike)> {
+    pub fn planned<'p>(&self, plan: &'p Plan) -> Option<(&'p FaultPlan, &'p Injection)> {
         let fault = plan.faults.iter().find(|fault| fault.name == self.name)?;
-        Some((fault, fault.strikes.get(self.strike)?))
+        Some((fault, fault.injections.get(self.injection)?))
     }
 }
 

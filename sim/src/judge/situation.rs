@@ -45,8 +45,10 @@ impl Situation {
 pub(crate) fn of(plan: &Plan, run: &RunOutcome) -> BTreeSet<(&'static str, Situation)> {
     let mut met = BTreeSet::new();
     for fault in &run.faults {
-        if let Some((began, (_, strike))) = fault.began.zip(fault.planned(plan)) {
-            met.extend(at(plan, run, began).map(|situation| (strike.as_written().action.name(), situation)));
+        if let Some((began, (_, injection))) = fault.began.zip(fault.planned(plan)) {
+            met.extend(
+                at(plan, run, began).map(|situation| (injection.as_written().action.name(), situation)),
+            );
         }
     }
     met
@@ -60,7 +62,7 @@ fn at(plan: &Plan, run: &RunOutcome, time: Instant) -> impl Iterator<Item = Situ
     let out_of_sync =
         partitions().any(|(topic, it)| it.isr.len() < usize::from(topic.replication.unsigned_abs()));
     let mut reassignments = run.faults.iter().filter(|fault| {
-        fault.planned(plan).is_some_and(|(_, strike)| matches!(strike.action, Action::Reassign { .. }))
+        fault.planned(plan).is_some_and(|(_, injection)| matches!(injection.action, Action::Reassign { .. }))
     });
     let mut rebalances =
         run.view.groups.values().filter_map(|group| group.rebalances.iter().rfind(|it| it.began < time));

@@ -7,7 +7,7 @@ use tribunal_engine::event::{Event, QuorumRole};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
-use crate::evidence::view::{ClusterView, Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView};
 
 /// What the controller has decided about a partition.
 #[derive(Clone, Copy, Default, Debug)]
@@ -33,16 +33,21 @@ impl<'v> State<'v> {
     /// With the events of that instant, but before a fault of that instant has stopped anybody.
     pub(super) fn at(view: &'v ClusterView, time: Instant) -> State<'v> {
         let mut state = State::default();
-        let earlier = view.happenings.iter().take_while(|it| it.at <= time);
-        earlier.filter(|it| it.at < time || matches!(it.what, What::Event(_))).for_each(|it| state.take(it));
+        let earlier = view.cluster_events.iter().take_while(|it| it.at <= time);
+        earlier
+            .filter(|it| it.at < time || matches!(it.what, ClusterEventKind::Event(_)))
+            .for_each(|it| state.take(it));
         state
     }
 
-    pub(super) fn take(&mut self, happening: &'v Happening) {
-        match (&happening.what, happening.node) {
-            (What::Event(event), node) => self.take_event(event, node),
-            (What::Started, Some(node)) => _ = self.down.remove(&node),
-            (What::Crashed | What::Stopped | What::PowerLost, Some(node)) => {
+    pub(super) fn take(&mut self, cluster_event: &'v ClusterEvent) {
+        match (&cluster_event.what, cluster_event.node) {
+            (ClusterEventKind::Event(event), node) => self.take_event(event, node),
+            (ClusterEventKind::Started, Some(node)) => _ = self.down.remove(&node),
+            (
+                ClusterEventKind::Crashed | ClusterEventKind::Stopped | ClusterEventKind::PowerLost,
+                Some(node),
+            ) => {
                 self.down.insert(node);
                 self.controller.take_if(|active| *active == node);
             }

@@ -11,7 +11,7 @@ use tribunal_scenario::{Guarantee, Plan, Scenario};
 
 use crate::checker;
 use crate::evidence::history::DIED;
-use crate::evidence::view::{Phase, What};
+use crate::evidence::view::{ClusterEventKind, Phase};
 use crate::judge::chain::{loss_chains, signature};
 use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, by_firing, cause, decide, measure};
 use crate::judge::promise::{self, Judgement, Verdict};
@@ -323,11 +323,13 @@ fn seen(run: &RunOutcome) -> BTreeMap<Seen, u64> {
     let mut counts: BTreeMap<Seen, u64> = Seen::NAMED.iter().map(|(seen, _)| (*seen, 0)).collect();
     let mut count = |seen: Seen, times: u64| *counts.entry(seen).or_default() += times;
     let load = run.began(Phase::Load).unwrap_or(Instant::START);
-    for happening in
-        run.each_site().flat_map(|site| &site.view.happenings).filter(|happening| happening.at >= load)
+    for cluster_event in run
+        .each_site()
+        .flat_map(|site| &site.view.cluster_events)
+        .filter(|cluster_event| cluster_event.at >= load)
     {
-        match &happening.what {
-            What::Event(Event::LeaderElected { leader: Some(_), reason, .. }) => {
+        match &cluster_event.what {
+            ClusterEventKind::Event(Event::LeaderElected { leader: Some(_), reason, .. }) => {
                 if *reason != ElectionReason::Created {
                     count(Seen::LeaderChanges, 1);
                 }
@@ -335,20 +337,20 @@ fn seen(run: &RunOutcome) -> BTreeMap<Seen, u64> {
                     count(Seen::UncleanElections, 1);
                 }
             }
-            What::Event(Event::Truncated { .. }) => count(Seen::Truncations, 1),
-            What::Event(Event::BrokerFenced { .. }) => count(Seen::FencedBrokers, 1),
-            What::Event(Event::IsrChanged { .. }) => count(Seen::IsrChanges, 1),
-            What::Event(Event::RecoveryCut { reason, .. }) if *reason != Event::MISSING_START => {
+            ClusterEventKind::Event(Event::Truncated { .. }) => count(Seen::Truncations, 1),
+            ClusterEventKind::Event(Event::BrokerFenced { .. }) => count(Seen::FencedBrokers, 1),
+            ClusterEventKind::Event(Event::IsrChanged { .. }) => count(Seen::IsrChanges, 1),
+            ClusterEventKind::Event(Event::RecoveryCut { reason, .. }) if *reason != Event::MISSING_START => {
                 count(Seen::DamagedTails, 1);
             }
-            What::Event(Event::StorageFailed { .. }) => count(Seen::DiskFailures, 1),
-            What::Event(Event::GroupRebalanceBegan { .. }) => count(Seen::Rebalances, 1),
-            What::Event(Event::GroupMemberLeft {
+            ClusterEventKind::Event(Event::StorageFailed { .. }) => count(Seen::DiskFailures, 1),
+            ClusterEventKind::Event(Event::GroupRebalanceBegan { .. }) => count(Seen::Rebalances, 1),
+            ClusterEventKind::Event(Event::GroupMemberLeft {
                 why: LeaveReason::SessionTimedOut | LeaveReason::RebalanceTimedOut,
                 ..
             }) => count(Seen::ExpelledMembers, 1),
-            What::Event(Event::GroupsLoaded { .. }) => count(Seen::CoordinatorMoves, 1),
-            What::Started => count(Seen::Restarts, 1),
+            ClusterEventKind::Event(Event::GroupsLoaded { .. }) => count(Seen::CoordinatorMoves, 1),
+            ClusterEventKind::Started => count(Seen::Restarts, 1),
             _ => {}
         }
     }

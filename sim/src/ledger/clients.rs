@@ -8,13 +8,13 @@ use tribunal_engine::time::Instant;
 use tribunal_scenario::plan::Writer;
 
 use super::Evidence;
-use super::entry::{Book, Harm, Scope};
+use super::entry::{Harm, OpenLedger, Scope};
 use super::facts::Facts;
 use super::permit::admits_late_requests;
 use crate::evidence::history::{RecordId, Send, SendOutcome, Transaction, TransactionEnd};
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 
-pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
+pub(super) fn write(book: &mut OpenLedger, evidence: Evidence<'_>) {
     let mut all = Vec::new();
     for group in evidence.view.groups.values() {
         for expired in &group.expirations {
@@ -46,18 +46,19 @@ pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
             ));
         }
     }
-    for happening in evidence.view.happenings.iter().filter(|_| ends) {
-        if let What::Event(Event::TransactionDecided { producer, epoch, committed, .. }) = happening.what
+    for cluster_event in evidence.view.cluster_events.iter().filter(|_| ends) {
+        if let ClusterEventKind::Event(Event::TransactionDecided { producer, epoch, committed, .. }) =
+            cluster_event.what
             && let Some(own) = by_owner.get(&(producer, epoch))
             && let Some(((current, writer), earlier)) =
-                own[..own.partition_point(|(one, _)| one.began <= happening.at)].split_last()
-            && is_misdecided(evidence, current, committed, happening.at)
+                own[..own.partition_point(|(one, _)| one.began <= cluster_event.at)].split_last()
+            && is_misdecided(evidence, current, committed, cluster_event.at)
             && earlier
                 .iter()
                 .any(|(one, writer)| may_have_asked(one, committed) && has_repeated_end(one, *writer))
         {
             all.push((
-                happening.at,
+                cluster_event.at,
                 writer.name,
                 Harm::Misdecided { may_hang: false, producer: Some(current.producer) },
                 Facts::RepeatedEnd,

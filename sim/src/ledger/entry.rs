@@ -115,9 +115,9 @@ pub struct Entry {
 
 /// The entries of a run that is under way.
 #[derive(Debug, Default)]
-pub(super) struct Book(pub(super) Vec<Entry>);
+pub(super) struct OpenLedger(pub(super) Vec<Entry>);
 
-impl Book {
+impl OpenLedger {
     pub(super) fn write(&mut self, at: Instant, scope: Scope, harm: Harm, facts: Facts) -> &mut Entry {
         let id = EntryId(self.0.len());
         self.0.push(Entry {

@@ -57,9 +57,9 @@ pub(super) struct Copy {
     /// Its log starts after the record, and no fault is the reason.
     pub(super) starts_later: bool,
     /// The damage that took the record since the replica was last in sync.
-    pub(super) takings: Vec<Taking>,
+    pub(super) takings: Vec<RecordDamage>,
     /// The damage that took the start of its log.
-    pub(super) lost_start: Option<Taking>,
+    pub(super) lost_start: Option<RecordDamage>,
     /// It was in the last ISR that had the minimum size.
     pub(super) was_in_sync: bool,
     /// Its broker has stopped uncleanly since it was last in sync.
@@ -68,7 +68,7 @@ pub(super) struct Copy {
 
 /// Damage that took records from a replica.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(super) struct Taking {
+pub(super) struct RecordDamage {
     pub(super) kind: DamageKind,
     pub(super) at: Instant,
     /// The broker had shut down cleanly, and Kafka does not notice this damage.

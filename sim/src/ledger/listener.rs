@@ -9,7 +9,7 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_scenario::Plan;
 
 use super::blame::Blame;
-use super::entry::{Book, EntryId, Scope};
+use super::entry::{EntryId, OpenLedger, Scope};
 use super::log::{Halted, Log};
 use super::permit::{origin_of, permit};
 use super::quorum::Quorum;
@@ -17,7 +17,7 @@ use super::{Ledger, clients};
 use crate::evidence::damage::{Damage, DamageKind};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::History;
-use crate::evidence::view::{ClusterView, Happening, What, partition_of};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView, partition_of};
 
 /// A process that ends so soon after an error had no time to react to it.
 const AT_ONCE: Duration = Duration::from_millis(10);
@@ -41,7 +41,7 @@ pub struct Evidence<'a> {
 #[derive(Debug)]
 pub struct Listener {
     plan: Plan,
-    book: Book,
+    book: OpenLedger,
     logs: BTreeMap<TopicPartition, Log>,
     quorum: Quorum,
     halted: Halted,
@@ -60,7 +60,7 @@ impl Listener {
     pub fn new(plan: &Plan) -> Listener {
         Listener {
             plan: plan.clone(),
-            book: Book::default(),
+            book: OpenLedger::default(),
             logs: BTreeMap::new(),
             quorum: Quorum::new(plan),
             halted: Halted::new(),
@@ -71,15 +71,15 @@ impl Listener {
     }
 
     /// Takes what a machine said, or what happened to its process.
-    pub fn hear(&mut self, happening: &Happening) {
-        let (at, Some(node)) = (happening.at, happening.node) else { return };
-        match &happening.what {
-            What::Started => _ = self.starting.insert(node),
-            What::Event(Event::BrokerUnfenced { broker }) => _ = self.starting.remove(broker),
+    pub fn hear(&mut self, cluster_event: &ClusterEvent) {
+        let (at, Some(node)) = (cluster_event.at, cluster_event.node) else { return };
+        match &cluster_event.what {
+            ClusterEventKind::Started => _ = self.starting.insert(node),
+            ClusterEventKind::Event(Event::BrokerUnfenced { broker }) => _ = self.starting.remove(broker),
             _ => {}
         }
-        match &happening.what {
-            What::Event(event) => match partition_of(event)
+        match &cluster_event.what {
+            ClusterEventKind::Event(event) => match partition_of(event)
                 .filter(|log| log.topic.as_str() != TopicName::CLUSTER_METADATA)
             {
                 Some(name) => {
@@ -97,10 +97,16 @@ impl Listener {
             },
             what => {
                 self.quorum.take_process(&mut self.book, at, node, what);
-                if matches!(what, What::Crashed | What::PowerLost | What::Stopped | What::DiskFailed) {
-                    self.ends.entry(node).or_default().push((at, *what == What::DiskFailed));
+                if matches!(
+                    what,
+                    ClusterEventKind::Crashed
+                        | ClusterEventKind::PowerLost
+                        | ClusterEventKind::Stopped
+                        | ClusterEventKind::DiskFailed
+                ) {
+                    self.ends.entry(node).or_default().push((at, *what == ClusterEventKind::DiskFailed));
                     let is_doubted = self.damaged.contains(&node) || self.starting.contains(&node);
-                    self.stop(at, node, *what == What::Stopped, is_doubted);
+                    self.stop(at, node, *what == ClusterEventKind::Stopped, is_doubted);
                 }
             }
         }

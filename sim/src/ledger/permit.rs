@@ -32,7 +32,7 @@ use tribunal_scenario::file_loss::FileLossKind;
 use tribunal_scenario::plan::{Reached, Stops};
 
 use super::entry::{Entry, Harm, Scope};
-use super::facts::{Absence, Copy, Facts, Obstacle, Taking};
+use super::facts::{Absence, Copy, Facts, Obstacle, RecordDamage};
 use super::settings::{LogSettings, is_reassigned};
 use super::{Evidence, Ledger};
 use crate::evidence::damage::DamageKind;
@@ -129,7 +129,7 @@ pub(super) fn permit(entry: &Entry, earlier: &Ledger, evidence: Evidence<'_>) ->
                 .or_else(|| inherited(entry.at))
         }
         (_, Facts::BelowLogStart, Scope::Log(log)) => {
-            retention(LogSettings::of(plan, &log.topic), entry.at.after(plan.leeway.clock))
+            retention(LogSettings::of(plan, &log.topic), entry.at.after(plan.tolerance.clock))
                 .or_else(|| inherited(entry.at))
         }
         (Harm::Corrupted { is_index: true, .. }, Facts::Damage(kind), _) => {
@@ -194,8 +194,9 @@ fn absent(
     let protocol = &evidence.plan.protocol;
     let compares_logs = protocol.last_resort == LastResort::LongestLog;
     // With a flush for each record, a power loss takes only copies that do not count yet.
-    let counts =
-        |taking: &Taking| taking.kind != DamageKind::Unflushed || settings.config.log.flush_messages != 1;
+    let counts = |taking: &RecordDamage| {
+        taking.kind != DamageKind::Unflushed || settings.config.log.flush_messages != 1
+    };
     // `longest-log-leads` takes a log without its start for empty.
     let taken = |copy: &Copy| {
         let all = copy.takings.iter().copied().chain(copy.lost_start.filter(|_| compares_logs));
@@ -243,7 +244,12 @@ fn absent(
 }
 
 /// Names the setting, given that faults took these copies and no replica could be trusted.
-fn lost_copies(lost: &[Taking], absence: &Absence, settings: LogSettings<'_>, plan: &Plan) -> Option<Permit> {
+fn lost_copies(
+    lost: &[RecordDamage],
+    absence: &Absence,
+    settings: LogSettings<'_>,
+    plan: &Plan,
+) -> Option<Permit> {
     if let Some(taking) = lost.iter().find(|taking| taking.kind.is_disk_fault()) {
         return Some(by_disk(taking.kind));
     }
@@ -425,11 +431,11 @@ fn is_cluster_held_up(earlier: &Ledger, plan: &Plan, from: Instant, until: Insta
 fn expiry(plan: &Plan, table: &str, members: usize, empty_for: Option<Duration>) -> Option<Permit> {
     let membership = plan.consumers.iter().find(|one| one.name == table)?.config.membership.as_ref()?;
     let migrates =
-        plan.faults.iter().flat_map(|fault| &fault.strikes).any(|it| it.changes_protocol_of(table));
+        plan.faults.iter().flat_map(|fault| &fault.injections).any(|it| it.changes_protocol_of(table));
     let retention = match membership.group_protocol {
         GroupProtocol::Classic if !migrates => plan.cluster.config.group.offsets_retention,
         _ => Duration::ZERO,
     };
-    (members == 0 && empty_for.is_none_or(|time| time + plan.leeway.clock >= retention))
+    (members == 0 && empty_for.is_none_or(|time| time + plan.tolerance.clock >= retention))
         .then(|| by(Setting::Name("offsets.retention.minutes"), Why::OffsetsExpired))
 }

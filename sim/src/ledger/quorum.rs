@@ -10,20 +10,20 @@ use tribunal_engine::quorum::QUORUM_STATE;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
 
-use super::entry::{Book, Entry, EntryId, Harm, Lack, Scope};
+use super::entry::{Entry, EntryId, Harm, Lack, OpenLedger, Scope};
 use super::facts::{Facts, Obstacle};
 use super::log::Halted;
 use super::places::Places;
 use super::true_log::TrueLog;
 use crate::evidence::damage::{Damage, DamageKind};
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 
 /// So many elections while one broker waits for its registration are no ordinary failover.
 const MANY_ELECTIONS: usize = 10;
 
 /// Damage to a voter's metadata files.
 #[derive(Clone, Copy, Debug)]
-struct Flaw {
+struct Corruption {
     kind: DamageKind,
     at: Instant,
     /// It is in the file with the voter's epoch and vote.
@@ -35,7 +35,7 @@ struct Voter {
     leads: bool,
     /// When its process last started.
     started: Option<Instant>,
-    flaws: Vec<Flaw>,
+    flaws: Vec<Corruption>,
     /// When it got a new disk that the quorum has not taken in yet.
     replaced: Option<Instant>,
     /// It has found that its log is shorter than it was.
@@ -46,7 +46,7 @@ struct Voter {
 
 impl Voter {
     /// The damage that it has read back at a start.
-    fn known_flaws(&self) -> impl Iterator<Item = &Flaw> {
+    fn known_flaws(&self) -> impl Iterator<Item = &Corruption> {
         self.flaws.iter().filter(|flaw| Some(flaw.at) <= self.started)
     }
 
@@ -71,12 +71,12 @@ pub(super) struct Quorum {
     obstacle: Option<(EntryId, Obstacle)>,
 }
 
-fn write(book: &mut Book, at: Instant, harm: Harm, facts: Facts) -> &mut Entry {
+fn write(book: &mut OpenLedger, at: Instant, harm: Harm, facts: Facts) -> &mut Entry {
     book.write(at, Scope::Log(TopicPartition::cluster_metadata()), harm, facts)
 }
 
 /// Notes an obstacle of a moment, from which the cluster has to recover.
-fn write_moment(book: &mut Book, at: Instant, obstacle: Obstacle) {
+fn write_moment(book: &mut OpenLedger, at: Instant, obstacle: Obstacle) {
     write(book, at, Harm::Unavailable { until: Some(at), lacks: Lack::Leader }, Facts::Obstacle(obstacle));
 }
 
@@ -98,7 +98,7 @@ impl Quorum {
     }
 
     /// Takes an event that is about no partition of a topic.
-    pub(super) fn hear(&mut self, book: &mut Book, at: Instant, node: NodeId, event: &Event) {
+    pub(super) fn hear(&mut self, book: &mut OpenLedger, at: Instant, node: NodeId, event: &Event) {
         match event {
             Event::MetadataCommitted { batch } => return self.commit(book, at, batch),
             Event::MetadataRefused { from, to, .. } if !self.keeps_committed => {
@@ -131,7 +131,13 @@ impl Quorum {
         self.note_obstacle(book, at);
     }
 
-    fn lead(&mut self, book: &mut Book, at: Instant, process: (NodeId, Option<Instant>), epoch: LeaderEpoch) {
+    fn lead(
+        &mut self,
+        book: &mut OpenLedger,
+        at: Instant,
+        process: (NodeId, Option<Instant>),
+        epoch: LeaderEpoch,
+    ) {
         if *self.leaders.entry(epoch).or_insert(process) != process {
             self.contradict(book, at, Harm::Forked(Places::default()), true);
         }
@@ -145,7 +151,7 @@ impl Quorum {
         }
     }
 
-    fn commit(&mut self, book: &mut Book, at: Instant, batch: &BatchId) {
+    fn commit(&mut self, book: &mut OpenLedger, at: Instant, batch: &BatchId) {
         let offsets = batch.base..batch.last.next();
         let known = self.truth.records.epoch_at(batch.base).or(self.truth.records.epoch_at(batch.last));
         if known.is_some_and(|epoch| epoch != batch.epoch) {
@@ -160,7 +166,7 @@ impl Quorum {
     }
 
     /// The quorum goes back on a decision. A voter that has noticed its loss must not help the wrong candidate.
-    fn contradict(&self, book: &mut Book, at: Instant, harm: Harm, is_about_votes: bool) -> EntryId {
+    fn contradict(&self, book: &mut OpenLedger, at: Instant, harm: Harm, is_about_votes: bool) -> EntryId {
         let unaware = self.voters.iter().filter(|(_, voter)| !voter.has_noticed);
         let mut flaws = unaware.flat_map(|(id, voter)| voter.known_flaws().map(move |flaw| (*id, flaw)));
         let flaw = flaws.find(|(_, flaw)| flaw.is_in_state || !is_about_votes);
@@ -175,26 +181,34 @@ impl Quorum {
     }
 
     /// Takes what happened to a process.
-    pub(super) fn take_process(&mut self, book: &mut Book, at: Instant, node: NodeId, what: &What) {
-        if *what == What::Started {
+    pub(super) fn take_process(
+        &mut self,
+        book: &mut OpenLedger,
+        at: Instant,
+        node: NodeId,
+        what: &ClusterEventKind,
+    ) {
+        if *what == ClusterEventKind::Started {
             self.brokers.entry(node).and_modify(|(_, waited)| *waited = Some(0));
         }
         let Some(voter) = self.voters.get_mut(&node) else { return };
         match what {
-            What::Started => voter.started = Some(at),
-            What::DiskFailed => voter.failures += 1,
-            What::Crashed | What::PowerLost | What::Stopped => voter.leads = false,
+            ClusterEventKind::Started => voter.started = Some(at),
+            ClusterEventKind::DiskFailed => voter.failures += 1,
+            ClusterEventKind::Crashed | ClusterEventKind::PowerLost | ClusterEventKind::Stopped => {
+                voter.leads = false
+            }
             _ => return,
         }
         self.note_obstacle(book, at);
     }
 
     /// Voters flush before they acknowledge, so a power loss alone takes nothing that counts.
-    pub(super) fn take_damage(&mut self, book: &mut Book, damage: &Damage, kind: DamageKind) {
+    pub(super) fn take_damage(&mut self, book: &mut OpenLedger, damage: &Damage, kind: DamageKind) {
         let (at, is_only) = (damage.at, self.voters.len() == 1);
         let Some(voter) = self.voters.get_mut(&damage.node) else { return };
         if kind.is_disk_fault() {
-            voter.flaws.push(Flaw { kind, at, is_in_state: damage.file.name.contains(QUORUM_STATE) });
+            voter.flaws.push(Corruption { kind, at, is_in_state: damage.file.name.contains(QUORUM_STATE) });
         } else if kind.removes_everything() && voter.replaced != Some(at) {
             *voter = Voter { replaced: Some(at), ..Voter::default() };
             if is_only {
@@ -232,7 +246,7 @@ impl Quorum {
         self.voters.values().find_map(Voter::cannot_start).map(Obstacle::CannotStart).or_else(damaged)
     }
 
-    fn note_obstacle(&mut self, book: &mut Book, at: Instant) {
+    fn note_obstacle(&mut self, book: &mut OpenLedger, at: Instant) {
         let now = self.obstacle();
         if self.obstacle.as_ref().map(|(_, before)| before) == now.as_ref() {
             return;

@@ -9,13 +9,13 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::facts::{Copy, Taking};
+use super::facts::{Copy, RecordDamage};
 use super::places::{Place, Places};
 use crate::evidence::damage::{Damage, DamageKind, FileRole};
 
 /// Damage that is on the disk.
 #[derive(Clone, Debug)]
-struct Flaw {
+struct Corruption {
     kind: DamageKind,
     role: FileRole,
     at: Instant,
@@ -35,7 +35,7 @@ struct Gap {
     offsets: Range<Offset>,
     places: Places,
     /// `None` if it truncated them.
-    taking: Option<Taking>,
+    taking: Option<RecordDamage>,
 }
 
 #[derive(Clone, Debug)]
@@ -53,8 +53,8 @@ pub(super) struct Replica {
     /// The rest is since it was last in sync.
     stopped_uncleanly: bool,
     gaps: Vec<Gap>,
-    lost_start: Option<Taking>,
-    flaws: Vec<Flaw>,
+    lost_start: Option<RecordDamage>,
+    flaws: Vec<Corruption>,
     /// The gaps in a compacted log that it has copied: where each ends, and where it begins.
     holes: BTreeMap<Offset, Offset>,
 }
@@ -143,7 +143,7 @@ impl Replica {
             _ => Offset::ZERO..Offset(i64::MAX),
         };
         let gone_from = if kind.removes_everything() { Some(Offset::ZERO) } else { damage.gone_from };
-        self.flaws.push(Flaw {
+        self.flaws.push(Corruption {
             kind,
             role,
             at: damage.at,
@@ -154,9 +154,9 @@ impl Replica {
         });
     }
 
-    fn taking(&self, flaw: &Flaw) -> Taking {
+    fn taking(&self, flaw: &Corruption) -> RecordDamage {
         let is_noticed = flaw.role == FileRole::Records && !matches!(flaw.kind, DamageKind::Removed(_));
-        Taking {
+        RecordDamage {
             kind: flaw.kind,
             at: flaw.at,
             after_clean_stop: !is_noticed && self.stopped.is_some_and(|(_, is_clean)| is_clean),
@@ -168,7 +168,7 @@ impl Replica {
     pub(super) fn recover(&mut self, end: Offset, records: Option<Places>) {
         let differs = records.as_ref().and_then(|records| self.records.first_difference(records, self.start));
         let kept = differs.unwrap_or(end).min(self.end);
-        let explains = |flaw: &&Flaw| match flaw.role {
+        let explains = |flaw: &&Corruption| match flaw.role {
             FileRole::Records => kept < flaw.offsets.end,
             FileRole::TopicId => end == Offset::ZERO,
             // Of a log that retention has emptied, only this checkpoint tells where it ends.
@@ -202,12 +202,12 @@ impl Replica {
 
     /// Its log came back with a later start. False if no damage explains that. With `looks_deleted` the broker has not noticed.
     pub(super) fn lose_start(&mut self, start: Offset, looks_deleted: bool) -> bool {
-        let explains = |flaw: &&Flaw| {
+        let explains = |flaw: &&Corruption| {
             flaw.role == FileRole::LogStart
                 || !looks_deleted && flaw.role == FileRole::Records && flaw.offsets.start < start
         };
         let taking =
-            self.flaws.iter().rfind(explains).map(|flaw| Taking { looks_deleted, ..self.taking(flaw) });
+            self.flaws.iter().rfind(explains).map(|flaw| RecordDamage { looks_deleted, ..self.taking(flaw) });
         if !looks_deleted {
             self.lost_start = taking.or(self.lost_start);
         }
@@ -240,7 +240,7 @@ impl Replica {
 
     /// The damage that others get to read once it leads, each time only what is new. It reads its index only at startup.
     pub(super) fn serve(&mut self) -> Vec<(DamageKind, FileRole, Instant)> {
-        let is_read = |flaw: &&mut Flaw| {
+        let is_read = |flaw: &&mut Corruption| {
             !flaw.is_served
                 && flaw.kind.is_silent_in(flaw.role)
                 && (flaw.role == FileRole::Records || !flaw.is_new)
@@ -256,19 +256,19 @@ impl Replica {
     pub(super) fn copy(&self, node: NodeId, place: Place, start: Offset, was_in_sync: bool) -> Copy {
         let is_known = self.start <= start && place.offset < self.end && self.records.may_hold(place);
         // The disk has told of these before the broker could.
-        let certain = |flaw: &&Flaw| {
+        let certain = |flaw: &&Corruption| {
             flaw.is_new
                 && flaw.role == FileRole::Records
                 && flaw.gone_from.is_some_and(|gone| gone <= place.offset.max(self.start))
         };
-        let unnoticed: Vec<Taking> =
+        let unnoticed: Vec<RecordDamage> =
             self.flaws.iter().filter(|_| is_known).filter(certain).map(|flaw| self.taking(flaw)).collect();
         let is_there = is_known && unnoticed.is_empty();
         let gaps = self
             .gaps
             .iter()
             .filter(|gap| !is_there && gap.offsets.contains(&place.offset) && gap.places.may_hold(place));
-        let takings: Vec<Taking> = gaps.clone().filter_map(|gap| gap.taking).chain(unnoticed).collect();
+        let takings: Vec<RecordDamage> = gaps.clone().filter_map(|gap| gap.taking).chain(unnoticed).collect();
         Copy {
             node,
             is_there,

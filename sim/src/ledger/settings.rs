@@ -54,6 +54,7 @@ impl<'a> LogSettings<'a> {
 
 /// Whether a fault may give the partition another number of replicas.
 pub(super) fn is_reassigned(plan: &Plan, log: &TopicPartition) -> bool {
-    let mut strikes = plan.faults.iter().flat_map(|fault| &fault.strikes);
-    strikes.any(|strike| matches!(&strike.action, Action::Reassign { partition, .. } if partition == log))
+    let mut injections = plan.faults.iter().flat_map(|fault| &fault.injections);
+    injections
+        .any(|injection| matches!(&injection.action, Action::Reassign { partition, .. } if partition == log))
 }

@@ -14,7 +14,7 @@ use tribunal_scenario::file_loss::FileLossKind;
 use super::*;
 use crate::checker::sample::Sample;
 use crate::evidence::damage::{Damage, DamageKind};
-use crate::evidence::view::{PartitionView, What};
+use crate::evidence::view::{ClusterEventKind, PartitionView};
 
 const FLUSH: &str = "log.flush.interval.messages (default)";
 const CORRUPT: &str = "disk-corrupt (rare hardware)";
@@ -97,7 +97,7 @@ fn logs_differ_only_in_the_names_of_their_settings() {
     for (topic, replication) in all {
         let after = |kind: DamageKind, brokers: &[i32]| {
             let mut sample = committed_in(topic);
-            brokers.iter().for_each(|broker| sample.process(*broker, What::Crashed));
+            brokers.iter().for_each(|broker| sample.process(*broker, ClusterEventKind::Crashed));
             brokers.iter().for_each(|broker| sample.damage(*broker, &sample.segment(), kind));
             recovers(&mut sample, 1, 0);
             leads(&mut sample, ElectionReason::LastKnownLeader, 1, 1, 0);
@@ -131,7 +131,7 @@ fn a_power_loss_does_not_explain_that_durable_records_are_gone() {
     let after = |end: i64| {
         let mut sample = committed();
         for broker in 1..=3 {
-            sample.process(broker, What::PowerLost);
+            sample.process(broker, ClusterEventKind::PowerLost);
             let damage = Damage::anywhere(
                 sample.tick(),
                 NodeId(broker),
@@ -239,8 +239,8 @@ fn a_power_loss_may_undo_a_truncation() {
     [2, 1].into_iter().for_each(|broker| sample.append(broker, 10, 11, 1, broker == 2));
     sample.in_sync(&[1, 2]);
     sample.high_watermark(2, 12);
-    sample.process(2, What::Crashed);
-    sample.process(1, What::PowerLost);
+    sample.process(2, ClusterEventKind::Crashed);
+    sample.process(1, ClusterEventKind::PowerLost);
     sample.damage(1, &sample.segment(), DamageKind::Unflushed);
     sample.event(
         1,
@@ -267,7 +267,7 @@ fn records_before_a_wrong_log_start_offset_are_lost_only_to_damage() {
     let after = |file: &str| {
         let mut sample = committed();
         sample.rots(2, file);
-        sample.process(2, What::Crashed);
+        sample.process(2, ClusterEventKind::Crashed);
         recovers(&mut sample, 2, 10);
         sample.starts_at(2, 8);
         sample.elect(2, 1, &[2, 3]);
@@ -302,7 +302,7 @@ fn corruption_reaches_clients_when_its_replica_leads() {
     assert_eq!(entries(&sample), [format!("corrupted: {CORRUPT}"), format!("corrupted: {CORRUPT}")]);
     sample.elect(2, 1, &[2, 3]);
     assert_eq!(entries(&sample).len(), 3, "it reads its index only when it starts");
-    sample.process(2, What::Crashed);
+    sample.process(2, ClusterEventKind::Crashed);
     recovers(&mut sample, 2, 10);
     sample.elect(2, 2, &[2, 3]);
     assert_eq!(entries(&sample)[2..], [format!("served: {CORRUPT}"), format!("served: {CORRUPT}")]);
@@ -377,7 +377,7 @@ fn a_partition_may_wait_for_eligible_replicas_only_if_a_reassignment_removed_the
 fn quorum() -> Sample {
     let mut sample = Sample::new();
     sample.plan.cluster.controllers = 3;
-    (100..=102).for_each(|voter| sample.process(voter, What::Started));
+    (100..=102).for_each(|voter| sample.process(voter, ClusterEventKind::Started));
     leads_quorum(&mut sample, 100, 1);
     commits_metadata(&mut sample, 100, 1);
     sample
@@ -396,7 +396,9 @@ fn commits_metadata(sample: &mut Sample, voter: i32, epoch: i32) {
 }
 
 fn restarts(sample: &mut Sample, voter: i32) {
-    [What::Crashed, What::Started].into_iter().for_each(|what| sample.process(voter, what));
+    [ClusterEventKind::Crashed, ClusterEventKind::Started]
+        .into_iter()
+        .for_each(|what| sample.process(voter, what));
 }
 
 #[test]
@@ -510,7 +512,7 @@ fn a_node_that_cannot_read_its_metadata_files_misses_in_the_logs_that_it_has() {
         }
         for _ in 0..failures {
             restarts(&mut sample, 3);
-            sample.process(3, What::DiskFailed);
+            sample.process(3, ClusterEventKind::DiskFailed);
         }
         let ledger = sample.ledger();
         let mut own = ledger.of_log(&sample.partition);

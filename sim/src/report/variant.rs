@@ -241,8 +241,10 @@ fn spreads(result: &VariantResult, plan: &Plan) -> Spreads {
 }
 
 fn costs(totals: &Totals, plan: &Plan) -> Costs {
-    let slow =
-        plan.faults.iter().filter(|fault| fault.strikes.iter().all(|strike| strike.action.only_slows()));
+    let slow = plan
+        .faults
+        .iter()
+        .filter(|fault| fault.injections.iter().all(|injection| injection.action.only_slows()));
     let slowed = slow.filter_map(|fault| {
         let latencies = totals.latency.during.get(&fault.name).filter(|found| found.samples() > 0)?;
         Some(Slowed { fault: fault.name.clone(), latency: percentiles(latencies) })

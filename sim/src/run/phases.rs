@@ -15,7 +15,7 @@ use super::convergence::Convergence;
 use super::{FaultRecord, RunOptions, RunOutcome, streams};
 use crate::checker::{self, Checker, Pending, Recovery};
 use crate::evidence::traffic::RackTraffic;
-use crate::evidence::view::{ClusterView, GroupView, Phase, What};
+use crate::evidence::view::{ClusterEventKind, ClusterView, GroupView, Phase};
 use crate::ledger::Evidence;
 use crate::run::cluster::{Cluster, Recorder};
 use crate::run::fault::Schedule;
@@ -172,7 +172,7 @@ impl<'a> Run<'a> {
 
     pub(super) fn enter(&mut self, phase: Phase) {
         self.site.phases.push((phase, self.cluster.now()));
-        self.cluster.note_fault(What::Phase(phase));
+        self.cluster.note_fault(ClusterEventKind::Phase(phase));
     }
 
     /// Processes start, topics are created, every partition gets its leader, followers follow and groups have their

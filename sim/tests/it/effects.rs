@@ -20,7 +20,7 @@ use tribunal_scenario::seeds::SeedSet;
 use tribunal_scenario::{Plan, parse};
 use tribunal_sim::campaign::{self, CampaignOptions};
 use tribunal_sim::evidence::history::Send;
-use tribunal_sim::evidence::view::What;
+use tribunal_sim::evidence::view::ClusterEventKind;
 use tribunal_sim::report;
 use tribunal_sim::run::{RunOptions, RunOutcome, run};
 
@@ -98,9 +98,10 @@ impl Ran {
 
     /// The events of the cluster from the start of the load, each with its second.
     fn events(&self) -> impl Iterator<Item = (f64, &Event)> {
-        let during = self.run.view.happenings.iter().filter(|happening| happening.at >= self.run.load().0);
-        during.filter_map(|happening| match &happening.what {
-            What::Event(event) => Some((self.second(happening.at), event)),
+        let during =
+            self.run.view.cluster_events.iter().filter(|cluster_event| cluster_event.at >= self.run.load().0);
+        during.filter_map(|cluster_event| match &cluster_event.what {
+            ClusterEventKind::Event(event) => Some((self.second(cluster_event.at), event)),
             _ => None,
         })
     }

@@ -11,7 +11,7 @@ use tribunal_engine::id::Endpoint;
 use tribunal_engine::time::Duration;
 use tribunal_runtime::SimPlatform;
 use tribunal_scenario::{Plan, parse};
-use tribunal_sim::evidence::view::{ClusterView, What};
+use tribunal_sim::evidence::view::{ClusterEventKind, ClusterView};
 use tribunal_sim::run::cluster::{Cluster, Recorder};
 use tribunal_sim::run::workload::{Load, create_topics, probe};
 
@@ -80,9 +80,9 @@ fn closes_and_serves(bytes: &[u8]) {
     assert_eq!(answer_to(&mut cluster, bytes.to_vec()), Some(Vec::new()), "closed without an answer");
     let view = cluster.recorder().view();
     // Others had come too early, before the broker knew the cluster.
-    let closed = |what: &What| matches!(what, What::Event(Event::ConnectionClosed { reason, .. }) if reason != STARTING);
+    let closed = |what: &ClusterEventKind| matches!(what, ClusterEventKind::Event(Event::ConnectionClosed { reason, .. }) if reason != STARTING);
     assert_eq!(
-        view.happenings.iter().filter(|happening| closed(&happening.what)).count(),
+        view.cluster_events.iter().filter(|cluster_event| closed(&cluster_event.what)).count(),
         1,
         "one line says why"
     );

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tribunal_engine::event::Event;
 use tribunal_scenario::{Guarantee, Plan, load};
-use tribunal_sim::evidence::view::What;
+use tribunal_sim::evidence::view::ClusterEventKind;
 use tribunal_sim::judge::promise::{Verdict, judge};
 use tribunal_sim::run::{RunOptions, RunOutcome, run};
 
@@ -226,10 +226,11 @@ fn the_compaction_scenario_compacts_every_replica_and_loses_nothing() {
     plan.run.duration = Duration::from_secs(25);
     plan.faults.retain(|fault| fault.name == "kill-leader");
     let outcome = run(&plan, 1, RunOptions::default());
-    let compacted = outcome.view.happenings.iter().filter_map(|happening| match &happening.what {
-        What::Event(Event::Compacted { .. }) => happening.node,
-        _ => None,
-    });
+    let compacted =
+        outcome.view.cluster_events.iter().filter_map(|cluster_event| match &cluster_event.what {
+            ClusterEventKind::Event(Event::Compacted { .. }) => cluster_event.node,
+            _ => None,
+        });
     assert_eq!(compacted.collect::<BTreeSet<_>>().len(), 3, "every broker compacts its own replica");
     for guarantee in [Guarantee::NoAckedRecordLost, Guarantee::ReplicasIdenticalBelowHighWatermark] {
         assert_eq!(verdict(&plan, &outcome, guarantee), Verdict::Held, "{guarantee:?}");

@@ -42,7 +42,7 @@ async fn serve(
 ) {
     let stage = match Stage::start(
         plan,
-        Options { first_port: 0, clients: 1, hear: Arc::new(|_, _| {}), publish: None },
+        Options { first_port: 0, clients: 1, on_event: Arc::new(|_, _| {}), publish: None },
     )
     .await
     {

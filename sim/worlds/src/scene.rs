@@ -22,7 +22,7 @@ pub(crate) enum Program {
 
 /// Who is in a world, as faults name them.
 #[derive(Default)]
-pub(crate) struct Cast {
+pub(crate) struct Participants {
     /// Every table of clients: `producer shop`.
     pub(crate) clients: Vec<String>,
     /// Those that are a group: `consumer billing`.
@@ -53,7 +53,7 @@ pub(crate) struct Scene<'o> {
     pub(crate) replicas: u32,
     pub(crate) is_compacted: bool,
     pub(crate) program: Option<Program>,
-    pub(crate) cast: Cast,
+    pub(crate) cast: Participants,
     pub(crate) accepted: Vec<&'static str>,
     pub(crate) unpromised: Vec<(&'static str, &'static str)>,
     pub(crate) tables: Table,
@@ -95,7 +95,7 @@ impl<'o> Scene<'o> {
             replicas,
             is_compacted: program.is_none() && class == Class::Safe && draw.percent(25),
             program,
-            cast: Cast::default(),
+            cast: Participants::default(),
             accepted: match class {
                 Class::Weakened(weakness) => weakness.settings().to_vec(),
                 _ => Vec::new(),

@@ -40,7 +40,9 @@ pub use input::FileLimit;
 pub use limits::raise_file_limit;
 pub use links::BrokenLink;
 pub use network::{Routes, TcpNetwork, listen};
-pub use process::{Hear, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, Role, Tell};
+pub use process::{
+    EventListener, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, ReportListener, Role,
+};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 

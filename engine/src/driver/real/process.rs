@@ -51,10 +51,10 @@ const BACKLOG: &str = "the disk cannot keep up, so no requests are read until pe
 const BACKLOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Hears what a machine notes, and the words of its disk about errors. Called on the process's thread.
-pub type Hear = Arc<dyn Fn(&str, Result<&Event, &str>) + Send + Sync>;
+pub type EventListener = Arc<dyn Fn(&str, Result<&Event, &str>) + Send + Sync>;
 
 /// Hears what a process reports. Called on its thread.
-pub type Tell = Arc<dyn Fn(Report) + Send + Sync>;
+pub type ReportListener = Arc<dyn Fn(Report) + Send + Sync>;
 
 /// Gets the metrics of a process about once a second. Called on its thread.
 pub type Publish = Arc<dyn Fn(Snapshot) + Send + Sync>;
@@ -64,8 +64,8 @@ const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
 /// Who listens to a process.
 #[derive(Clone)]
 struct Audience {
-    hear: Hear,
-    tell: Tell,
+    on_event: EventListener,
+    on_report: ReportListener,
     publish: Option<Publish>,
 }
 
@@ -160,12 +160,16 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a process. `tell` hears what it reports, `hear` what its machine notes.
+    /// Starts a process. `on_report` hears what it reports, `on_event` what its machine notes.
     ///
     /// # Errors
     /// If the system gives no thread, or no sockets at all.
-    pub fn start(settings: ProcessSettings, hear: Hear, tell: Tell) -> io::Result<Process> {
-        Process::start_with_listeners(settings, Vec::new(), hear, tell)
+    pub fn start(
+        settings: ProcessSettings,
+        on_event: EventListener,
+        on_report: ReportListener,
+    ) -> io::Result<Process> {
+        Process::start_with_listeners(settings, Vec::new(), on_event, on_report)
     }
 
     /// The same for a broker with other listeners: their sockets, each with its advertised address.
@@ -175,10 +179,10 @@ impl Process {
     pub fn start_with_listeners(
         settings: ProcessSettings,
         others: Vec<(Endpoint, std::net::TcpListener)>,
-        hear: Hear,
-        tell: Tell,
+        on_event: EventListener,
+        on_report: ReportListener,
     ) -> io::Result<Process> {
-        Process::start_with_metrics(settings, others, hear, tell, None)
+        Process::start_with_metrics(settings, others, on_event, on_report, None)
     }
 
     /// The same for a process whose metrics somebody may want.
@@ -188,11 +192,15 @@ impl Process {
     pub fn start_with_metrics(
         settings: ProcessSettings,
         others: Vec<(Endpoint, std::net::TcpListener)>,
-        hear: Hear,
-        tell: Tell,
+        on_event: EventListener,
+        on_report: ReportListener,
         publish: Option<Publish>,
     ) -> io::Result<Process> {
-        Process::launch(settings, Sockets { others, routes: Routes::new() }, Audience { hear, tell, publish })
+        Process::launch(
+            settings,
+            Sockets { others, routes: Routes::new() },
+            Audience { on_event, on_report, publish },
+        )
     }
 
     /// Starts a process whose connections to other processes take these routes.
@@ -202,11 +210,15 @@ impl Process {
     pub fn start_with_routes(
         settings: ProcessSettings,
         routes: Routes,
-        hear: Hear,
-        tell: Tell,
+        on_event: EventListener,
+        on_report: ReportListener,
         publish: Option<Publish>,
     ) -> io::Result<Process> {
-        Process::launch(settings, Sockets { others: Vec::new(), routes }, Audience { hear, tell, publish })
+        Process::launch(
+            settings,
+            Sockets { others: Vec::new(), routes },
+            Audience { on_event, on_report, publish },
+        )
     }
 
     fn launch(settings: ProcessSettings, sockets: Sockets, audience: Audience) -> io::Result<Process> {
@@ -222,7 +234,7 @@ impl Process {
         let body = move || {
             let run = || run(runtime, settings, sockets, &audience, &stopped, injected);
             if let Some(end) = catch_unwind(AssertUnwindSafe(run)).unwrap_or(Some(ProcessEnd::Panicked)) {
-                (audience.tell)(Report::Ended { name, end });
+                (audience.on_report)(Report::Ended { name, end });
             }
         };
         let builder = std::thread::Builder::new().name(thread_name);
@@ -277,8 +289,8 @@ fn run(
     faults: UnboundedReceiver<Fault>,
 ) -> Option<ProcessEnd> {
     let disk = {
-        let (hear, name) = (audience.hear.clone(), settings.name.clone());
-        FileDisk::new(&settings.directory, move |words| hear(&name, Err(words)))
+        let (on_event, name) = (audience.on_event.clone(), settings.name.clone());
+        FileDisk::new(&settings.directory, move |words| on_event(&name, Err(words)))
     };
     if matches!(settings.role, Role::Broker { .. }) {
         disk.watch_names();
@@ -325,7 +337,7 @@ async fn serve(
     disk: FileDisk,
     spawner: LocalSpawner,
     shutdown: ShutdownSignal,
-    Audience { hear, tell, publish }: Audience,
+    Audience { on_event, on_report, publish }: Audience,
 ) -> Result<(), BootError> {
     let ProcessSettings { name, role, listener, directory: _ } = settings;
     let ready_when = match &role {
@@ -333,8 +345,8 @@ async fn serve(
         Role::Controller { .. } => None,
     };
     let trouble = {
-        let (hear, name) = (hear.clone(), name.clone());
-        move |words: &str| hear(&name, Err(words))
+        let (on_event, name) = (on_event.clone(), name.clone());
+        move |words: &str| on_event(&name, Err(words))
     };
     let witness = Rc::new(Witness {
         name,
@@ -349,8 +361,8 @@ async fn serve(
         past: Cell::new(Offset::ZERO),
         repeats: Cell::new(false),
         published: Cell::new(None),
-        hear,
-        tell,
+        on_event,
+        on_report,
         publish,
     });
     let platform = |advertised: &Endpoint| {
@@ -394,8 +406,8 @@ struct Witness {
     repeats: Cell<bool>,
     /// When its metrics were last published.
     published: Cell<Option<Instant>>,
-    hear: Hear,
-    tell: Tell,
+    on_event: EventListener,
+    on_report: ReportListener,
     publish: Option<Publish>,
 }
 
@@ -411,7 +423,7 @@ impl Witness {
 
     fn is_ready(&self) {
         if !self.ready.replace(true) {
-            (self.tell)(Report::Ready { name: self.name.clone() });
+            (self.on_report)(Report::Ready { name: self.name.clone() });
         }
     }
 
@@ -460,23 +472,23 @@ impl Observer<Broker> for Witness {
             }
             _ => {}
         }
-        (self.hear)(&self.name, Ok(event));
+        (self.on_event)(&self.name, Ok(event));
     }
 
     fn stepped(&self, now: Now, broker: &Broker) {
         self.publish_if_due(now.mono, || broker.snapshot(now.mono));
         if !self.shrank.borrow().is_empty() {
             let logs = self.shrank.take();
-            (self.hear)(&self.name, Ok(&Event::LogsShrank { logs, for_good: false }));
+            (self.on_event)(&self.name, Ok(&Event::LogsShrank { logs, for_good: false }));
         }
         if let Some(logs) = self.lost.take(now.mono, self.ready.get()) {
-            (self.hear)(&self.name, Ok(&Event::LogsShrank { logs, for_good: true }));
+            (self.on_event)(&self.name, Ok(&Event::LogsShrank { logs, for_good: true }));
         }
         if self.in_sync.is_news(now.mono, broker) {
-            (self.hear)(&self.name, Ok(&Event::ReplicasInSync));
+            (self.on_event)(&self.name, Ok(&Event::ReplicasInSync));
         }
         if broker.is_full() && self.is_backlog_news(now.mono) {
-            (self.hear)(&self.name, Err(BACKLOG));
+            (self.on_event)(&self.name, Err(BACKLOG));
         }
         let Some(count) = self.ready_when else { return };
         if self.ready.get() || !broker.serves() {
@@ -485,7 +497,7 @@ impl Observer<Broker> for Witness {
         let active = broker.image().brokers().values().filter(|broker| !broker.fenced).count();
         if active >= count && !self.elects(now.mono, broker) {
             if let Some(logs) = self.lost.take(now.mono, true) {
-                (self.hear)(&self.name, Ok(&Event::LogsShrank { logs, for_good: true }));
+                (self.on_event)(&self.name, Ok(&Event::LogsShrank { logs, for_good: true }));
             }
             self.is_ready();
         }
@@ -527,7 +539,7 @@ impl Observer<Controller> for Witness {
             self.repeats.set(batch.base < self.past.get());
         }
         if !(self.repeats.get() && event.tells_of_metadata()) {
-            (self.hear)(&self.name, Ok(event));
+            (self.on_event)(&self.name, Ok(event));
         }
     }
 
@@ -542,7 +554,7 @@ impl Observer<Controller> for Witness {
             let image = controller.image();
             let (brokers, topics) = (image.brokers().len(), image.topics().len());
             let partitions = image.partitions().count();
-            (self.hear)(&self.name, Ok(&Event::MetadataRead { brokers, topics, partitions }));
+            (self.on_event)(&self.name, Ok(&Event::MetadataRead { brokers, topics, partitions }));
         }
     }
 }
@@ -559,9 +571,9 @@ mod tests {
 
     /// A witness, and what it has passed on.
     fn witness() -> (Witness, Receiver<String>) {
-        let (tell, heard) = channel();
-        let hear = move |_: &str, fact: Result<&Event, &str>| {
-            tell.send(fact.expect("an event").to_string()).expect("somebody listens");
+        let (on_report, heard) = channel();
+        let on_event = move |_: &str, fact: Result<&Event, &str>| {
+            on_report.send(fact.expect("an event").to_string()).expect("somebody listens");
         };
         let witness = Witness {
             published: Cell::new(None),
@@ -577,8 +589,8 @@ mod tests {
             told_of_backlog: Cell::new(None),
             past: Cell::new(Offset(10)),
             repeats: Cell::new(false),
-            hear: Arc::new(hear),
-            tell: Arc::new(|_| ()),
+            on_event: Arc::new(on_event),
+            on_report: Arc::new(|_| ()),
         };
         (witness, heard)
     }

@@ -34,7 +34,7 @@ enum Step {
     /// The oldest record on its way is committed.
     Commit,
     /// A partition gets, or has, the newest end of an id.
-    Tell(usize, i32),
+    ReportListener(usize, i32),
     /// Seconds.
     Pass(u64),
     /// Another broker leads the partition. It has so many of the records that were on their way.
@@ -67,7 +67,7 @@ fn step() -> impl Strategy<Value = (Step, bool)> {
     let step = prop_oneof![
         12 => (0..IDS.len(), any::<bool>(), ask()).prop_map(|(id, epoch_each, ask)| Step::Ask(id, epoch_each, ask)),
         16 => Just(Step::Commit),
-        8 => (0..IDS.len(), 0..2).prop_map(|(id, partition)| Step::Tell(id, partition)),
+        8 => (0..IDS.len(), 0..2).prop_map(|(id, partition)| Step::ReportListener(id, partition)),
         3 => (10_u64..80).prop_map(Step::Pass),
         1 => Just(Step::Pass(8 * 86_400)),
         1 => (0_usize..3).prop_map(Step::FailOver),
@@ -274,7 +274,7 @@ impl Run {
         match *step {
             Step::Ask(id, epoch_each, ref ask) => self.ask(id, epoch_each, ask),
             Step::Commit => self.commit(),
-            Step::Tell(id, partition) => self.tell(id, partition),
+            Step::ReportListener(id, partition) => self.tell(id, partition),
             Step::Pass(seconds) => self.pass(Duration::from_secs(seconds)),
             Step::FailOver(kept) => self.fail_over(kept),
         }
@@ -319,7 +319,7 @@ impl Run {
             }
             for (id, partition) in (0..IDS.len()).flat_map(|id| (0..2).map(move |partition| (id, partition)))
             {
-                self.step(&Step::Tell(id, partition), false);
+                self.step(&Step::ReportListener(id, partition), false);
             }
         }
     }

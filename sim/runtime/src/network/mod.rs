@@ -26,7 +26,7 @@ use turmoil_net::Packet;
 
 use super::core::Runtime;
 use super::ends::{Ends, Pair};
-use super::flow::{Flow, Flows, Spares};
+use super::flow::{BufferPool, Flow, Flows};
 use super::host::{HostId, HostStatus};
 use super::link::{FaultId, Links, NetworkSettings};
 use super::signal::{Kind, Signal};
@@ -93,7 +93,7 @@ pub(super) struct Network {
     written: RefCell<Vec<Rc<Flow>>>,
     pub(super) links: RefCell<Links>,
     transit: RefCell<Transit>,
-    spares: Spares,
+    spares: BufferPool,
 }
 
 impl Network {
@@ -119,7 +119,7 @@ impl Network {
                 unanswered: BTreeMap::new(),
                 connecting: BTreeMap::new(),
             }),
-            spares: Spares::default(),
+            spares: BufferPool::default(),
         }
     }
 

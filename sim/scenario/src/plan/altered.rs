@@ -10,7 +10,7 @@ use tribunal_engine::config::{
 };
 use tribunal_engine::id::{NodeId, TopicName};
 
-use super::{Plan, Strike, TopicPlan};
+use super::{Injection, Plan, TopicPlan};
 use crate::action::Action;
 use crate::target::Target;
 
@@ -91,7 +91,7 @@ pub enum Altered {
 
 /// What the judge adds to the times that follow from a plan's settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Leeway {
+pub struct Tolerance {
     /// How much longer clients may wait, with the other timeouts that they have before or after a restart.
     pub wait: Duration,
     /// How far two wall clocks may be apart.
@@ -160,13 +160,13 @@ fn weaker_client<C>(
 }
 
 impl Plan {
-    fn strikes(&self) -> impl Iterator<Item = &Strike> {
-        self.faults.iter().flat_map(|fault| &fault.strikes)
+    fn injections(&self) -> impl Iterator<Item = &Injection> {
+        self.faults.iter().flat_map(|fault| &fault.injections)
     }
 
     /// How many partitions a topic has if every fault that adds some fires.
     pub fn most_partitions(&self, topic: &TopicPlan) -> i32 {
-        let counts = self.strikes().filter_map(|strike| match &strike.action {
+        let counts = self.injections().filter_map(|injection| match &injection.action {
             Action::AddPartitions { topic: grown, partitions } if *grown == topic.name => Some(*partitions),
             _ => None,
         });
@@ -219,19 +219,19 @@ impl Plan {
     }
 
     /// What its faults may add to waits and to the error of clocks.
-    pub(crate) fn leeway_for_faults(&self) -> Leeway {
-        let clock = self.strikes().map(|strike| match strike.action {
+    pub(crate) fn leeway_for_faults(&self) -> Tolerance {
+        let clock = self.injections().map(|injection| match injection.action {
             Action::ClockJump { millis } => Duration::from_millis(millis.unsigned_abs()),
-            Action::ClockDrift { ppm } => strike
+            Action::ClockDrift { ppm } => injection
                 .duration
                 .map_or(self.run.duration, |lasts| lasts.max)
                 .mul_f64(ppm.unsigned_abs() as f64 / 1e6),
             _ => Duration::ZERO,
         });
-        let waits = self
-            .strikes()
-            .flat_map(|strike| strike.targets.0.iter().map(|target| self.other_wait(target, &strike.config)));
-        Leeway { wait: waits.max().unwrap_or_default(), clock: clock.sum() }
+        let waits = self.injections().flat_map(|injection| {
+            injection.targets.0.iter().map(|target| self.other_wait(target, &injection.config))
+        });
+        Tolerance { wait: waits.max().unwrap_or_default(), clock: clock.sum() }
     }
 
     /// By how much the timeouts of clients differ before and after a restart.

@@ -24,14 +24,14 @@ pub struct FaultPlan {
     /// The share of those moments at which it really does, from above 0 to 1.
     pub chance: f64,
     /// What it does: of several, one is drawn each time it fires. Never empty.
-    pub strikes: Vec<Strike>,
+    pub injections: Vec<Injection>,
     /// Whether it may stay away: otherwise a fault that fires in no seed makes the result `not tested`.
     pub optional: bool,
 }
 
 /// What a fault does when it fires.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Strike {
+pub struct Injection {
     /// How often it is drawn, against the other strikes of its fault.
     pub weight: u32,
     /// What happens.
@@ -47,7 +47,7 @@ pub struct Strike {
     pub config: Properties,
 }
 
-impl Strike {
+impl Injection {
     /// Whether it adds a member to the group of `[consumer.NAME]`, or an instance to `[stream.NAME]`.
     #[must_use]
     pub fn adds_member_of(&self, consumer: &str) -> bool {
@@ -148,7 +148,9 @@ impl FaultPlan {
 
 /// Brokers that one of `faults` adds, each once, however many faults add it.
 pub fn late_brokers(faults: &[FaultPlan]) -> BTreeSet<NodeId> {
-    let strikes = faults.iter().flat_map(|fault| &fault.strikes);
-    let targets = strikes.filter(|strike| strike.action == Action::Add).flat_map(|strike| &strike.targets.0);
+    let injections = faults.iter().flat_map(|fault| &fault.injections);
+    let targets = injections
+        .filter(|injection| injection.action == Action::Add)
+        .flat_map(|injection| &injection.targets.0);
     targets.filter_map(|target| if let Target::Broker(id) = target { Some(*id) } else { None }).collect()
 }

@@ -21,12 +21,12 @@ mod tight_limits;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub use altered::{Alteration, Altered, Leeway, UNCHANGEABLE, restarted_with};
+pub use altered::{Alteration, Altered, Tolerance, UNCHANGEABLE, restarted_with};
 pub use change::Change;
 pub use connector::{ConnectorPlan, database_host, worker_host};
 pub(crate) use content::mean_value_bytes;
 pub use content::{HEADER_HEAD_BYTES, TOMBSTONE_HEADER, VALUE_MAGIC, id_in_value, text_of_value};
-pub use fault::{FaultPlan, Moment, Strike, Trigger, late_brokers};
+pub use fault::{FaultPlan, Injection, Moment, Trigger, late_brokers};
 pub use load::{
     Commit, ConsumerPlan, Disorder, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
     config_of_writer, member_host,
@@ -136,7 +136,7 @@ pub struct Plan {
     /// Every Kafka setting in force, with its origin.
     pub settings: Vec<Setting>,
     /// What the judge allows for, because faults change timeouts and clocks.
-    pub leeway: Leeway,
+    pub tolerance: Tolerance,
     /// The other sites, and what is between them.
     pub sites: Sites,
 }

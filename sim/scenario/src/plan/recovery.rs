@@ -46,7 +46,7 @@ impl Plan {
         let backoffs = self.writers().map(|writer| writer.config.reconnect_backoff);
         let backoff = backoffs.chain(self.consumers.iter().map(|table| table.config.reconnect_backoff)).max();
         let backoff = backoff.unwrap_or_default();
-        let waits = self.time_for_pauses() + self.time_for_waits() + self.leeway.wait;
+        let waits = self.time_for_pauses() + self.time_for_waits() + self.tolerance.wait;
         let backlog = self.time_for_windows().min(Duration::from_secs_f64(WAITS_MAX_SECONDS));
         broker.broker_session_timeout + quorum + clients + backoff + travel + waits + backlog + SLACK
     }
@@ -134,8 +134,8 @@ impl Plan {
         let broker = &self.cluster.config;
         let aborted = timeouts.max().unwrap_or_default()
             + broker.transaction.abort_timed_out_interval
-            + self.leeway.wait
-            + self.leeway.clock;
+            + self.tolerance.wait
+            + self.tolerance.clock;
         aborted.max(broker.request_timeout()) + broker.broker_session_timeout + SLACK
     }
 
@@ -185,8 +185,8 @@ impl Plan {
 
     /// A group reads a partition that a fault has added only after it has refreshed its metadata.
     fn time_for_new_partitions(&self) -> Duration {
-        let mut strikes = self.faults.iter().flat_map(|fault| &fault.strikes);
-        let adds = strikes.any(|strike| matches!(strike.action, Action::AddPartitions { .. }));
+        let mut injections = self.faults.iter().flat_map(|fault| &fault.injections);
+        let adds = injections.any(|injection| matches!(injection.action, Action::AddPartitions { .. }));
         let groups = self.consumers.iter().filter(|table| adds && table.group.is_some());
         groups.map(|table| table.config.metadata_max_age).max().unwrap_or_default()
     }

@@ -9,7 +9,7 @@ use tribunal_engine::config::{ConsumerConfig, ProducerConfig};
 use tribunal_engine::id::TopicName;
 use tribunal_mirror::FlowConfig;
 
-use super::{ConsumerPlan, Plan, Strike};
+use super::{ConsumerPlan, Injection, Plan};
 use crate::action::Action;
 use crate::distribution::Distribution;
 use crate::target::Target;
@@ -157,12 +157,12 @@ impl Plan {
     }
 }
 
-impl Strike {
+impl Injection {
     /// The strike as it was written, also in the plan of a site where it does not act.
     #[must_use]
-    pub fn as_written(&self) -> &Strike {
+    pub fn as_written(&self) -> &Injection {
         match &self.action {
-            Action::Elsewhere { strike, .. } => strike,
+            Action::Elsewhere { injection, .. } => injection,
             _ => self,
         }
     }
@@ -170,9 +170,9 @@ impl Strike {
     /// The site that it takes down as a whole, if it does.
     #[must_use]
     pub fn site_taken_down(&self) -> Option<&str> {
-        let strike = self.as_written();
-        match (&strike.action, strike.targets.0.as_slice()) {
-            (Action::Crash | Action::PowerLoss, [Target::Site(site)]) if strike.stagger.is_none() => {
+        let injection = self.as_written();
+        match (&injection.action, injection.targets.0.as_slice()) {
+            (Action::Crash | Action::PowerLoss, [Target::Site(site)]) if injection.stagger.is_none() => {
                 Some(site)
             }
             _ => None,

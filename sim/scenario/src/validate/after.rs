@@ -32,7 +32,8 @@ pub(super) fn check(
             continue;
         }
         let awaited = by_name.get(other.as_str());
-        let endless = |awaited: &&FaultPlan| awaited.strikes.iter().all(|strike| !strike.ends_before_load());
+        let endless =
+            |awaited: &&FaultPlan| awaited.injections.iter().all(|injection| !injection.ends_before_load());
         if *moment == Moment::End && awaited.is_some_and(endless) {
             let message = format!("`fault.{}` cannot fire: `{other}` ends with the load", fault.name);
             let problem = TextProblem::new(codes::NEVER_FIRES, 0..0, message).label("never fires");

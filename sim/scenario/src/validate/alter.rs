@@ -119,18 +119,18 @@ pub(crate) fn add_partitions(
 
 /// The most partitions that these faults give each topic, as far as they can be read.
 pub(super) fn grown(faults: &[&Entry]) -> BTreeMap<String, i32> {
-    let of_strike = |strike: &Table| {
-        let Target::Topic(name) = Target::parse(strike.get("target")?.node.text()?).ok()? else {
+    let of_strike = |injection: &Table| {
+        let Target::Topic(name) = Target::parse(injection.get("target")?.node.text()?).ok()? else {
             return None;
         };
-        let Kind::Integer(count) = strike.get("partitions")?.node.kind else { return None };
+        let Kind::Integer(count) = injection.get("partitions")?.node.kind else { return None };
         Some((name, i32::try_from(count?).ok()?))
     };
-    let strikes = faults.iter().filter_map(|fault| fault.node.table()).flat_map(|fault| {
+    let injections = faults.iter().filter_map(|fault| fault.node.table()).flat_map(|fault| {
         let picks = fault.get("pick").and_then(|pick| pick.node.array()).unwrap_or_default();
         picks.iter().filter_map(Node::table).chain([fault])
     });
-    let mut counts: Vec<(String, i32)> = strikes.filter_map(of_strike).collect();
+    let mut counts: Vec<(String, i32)> = injections.filter_map(of_strike).collect();
     counts.sort_unstable();
     counts.into_iter().collect()
 }

@@ -235,7 +235,7 @@ fn conflict(plan: &Plan, connector: &ConnectorPlan) -> Option<(String, &'static 
         ));
     }
     plan.faults.iter().find_map(|fault| {
-        let grown = fault.strikes.iter().find_map(|strike| match &strike.action {
+        let grown = fault.injections.iter().find_map(|injection| match &injection.action {
             Action::AddPartitions { topic, .. } => connector.writes(topic).then_some(topic),
             _ => None,
         })?;

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use super::load::Load;
 use super::refer::Names;
-use super::{Site, after, alter, check_name, operate, strike, trigger};
+use super::{Site, after, alter, check_name, injection, operate, trigger};
 use crate::action::Action;
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::limits::ADDED_MAX;
-use crate::plan::{ClusterPlan, FaultPlan, Moment, RunSettings, Strike, Trigger};
+use crate::plan::{ClusterPlan, FaultPlan, Injection, Moment, RunSettings, Trigger};
 use crate::read::Section;
 use crate::target::Target;
 use crate::units::show;
@@ -71,13 +71,13 @@ fn fault(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, context: &Conte
         None => Some(1.0),
     };
     let optional = section.boolean(sink, "optional").unwrap_or(false);
-    let strikes = strike::strikes(sink, section, context.names);
-    if let (Some(strikes), Some(run)) = (&strikes, context.run) {
-        too_long(sink, section, trigger.as_ref(), strikes, run);
-        late_turns(sink, section, trigger.as_ref(), strikes, context);
+    let injections = injection::injections(sink, section, context.names);
+    if let (Some(injections), Some(run)) = (&injections, context.run) {
+        too_long(sink, section, trigger.as_ref(), injections, run);
+        late_turns(sink, section, trigger.as_ref(), injections, context);
     }
-    if let (Some(strikes), Some(cluster)) = (&strikes, context.cluster) {
-        hasty_restart(sink, section, strikes, cluster);
+    if let (Some(injections), Some(cluster)) = (&injections, context.cluster) {
+        hasty_restart(sink, section, injections, cluster);
     }
     let line = sink.lines.line(section.head.start);
     Some(FaultPlan {
@@ -85,7 +85,7 @@ fn fault(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, context: &Conte
         line,
         trigger: trigger?,
         chance: chance?,
-        strikes: strikes?,
+        injections: injections?,
         optional,
     })
 }
@@ -94,12 +94,12 @@ fn too_long(
     sink: &mut Sink<'_>,
     section: &Section<'_>,
     trigger: Option<&Trigger>,
-    strikes: &[Strike],
+    injections: &[Injection],
     run: &RunSettings,
 ) {
     let Some(from) = trigger.map(trigger::earliest) else { return };
-    let ends = |strike: &Strike| strike.duration.map(|lasts| from + lasts.min);
-    let end = strikes.iter().filter_map(ends).max();
+    let ends = |injection: &Injection| injection.duration.map(|lasts| from + lasts.min);
+    let end = injections.iter().filter_map(ends).max();
     let node = section.node("for").or_else(|| section.node("pick"));
     let (Some(end), Some(node)) = (end, node) else { return };
     if from < run.duration && end > run.duration {
@@ -122,12 +122,12 @@ fn late_turns(
     sink: &mut Sink<'_>,
     section: &Section<'_>,
     trigger: Option<&Trigger>,
-    strikes: &[Strike],
+    injections: &[Injection],
     context: &Context<'_>,
 ) {
-    let last_turn = |strike: &Strike| {
+    let last_turn = |injection: &Injection| {
         // Targets may name the same machine, so only the largest counts, or the brokers that are named by their ids.
-        let targets = || strike.targets.0.iter();
+        let targets = || injection.targets.0.iter();
         let named: BTreeSet<_> = targets()
             .filter_map(|target| if let Target::Broker(id) = target { Some(id) } else { None })
             .collect();
@@ -135,9 +135,9 @@ fn late_turns(
             .filter_map(|target| machines(target, context))
             .chain(u32::try_from(named.len()))
             .max()?;
-        Some((strike.stagger?.min.saturating_mul(machines.saturating_sub(1)), machines))
+        Some((injection.stagger?.min.saturating_mul(machines.saturating_sub(1)), machines))
     };
-    let Some((after, machines)) = strikes.iter().filter_map(last_turn).max() else { return };
+    let Some((after, machines)) = injections.iter().filter_map(last_turn).max() else { return };
     let node = section.node("stagger").or_else(|| section.node("pick"));
     let (Some(from), Some(run), Some(node)) = (trigger.map(trigger::earliest), context.run, node) else {
         return;
@@ -173,9 +173,14 @@ fn machines(target: &Target, Context { cluster, load, .. }: &Context<'_>) -> Opt
 }
 
 /// Restarts that look as if one broker were back before the next one stops, and it is not.
-fn hasty_restart(sink: &mut Sink<'_>, section: &Section<'_>, strikes: &[Strike], cluster: &ClusterPlan) {
+fn hasty_restart(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    injections: &[Injection],
+    cluster: &ClusterPlan,
+) {
     let away = cluster.config.broker_heartbeat_interval + cluster.config.broker_session_timeout;
-    let is_hasty = |strike: &Strike| {
+    let is_hasty = |injection: &Injection| {
         let is_of_brokers = |target: &Target| {
             !target.is_client()
                 && !matches!(
@@ -183,14 +188,14 @@ fn hasty_restart(sink: &mut Sink<'_>, section: &Section<'_>, strikes: &[Strike],
                     Target::Controller | Target::AllControllers | Target::OneController(_)
                 )
         };
-        let stopped = strike.duration.map(|lasts| lasts.max).unwrap_or_default();
-        strike.action == Action::Restart
+        let stopped = injection.duration.map(|lasts| lasts.max).unwrap_or_default();
+        injection.action == Action::Restart
             && cluster.brokers > 1
-            && strike.targets.0.iter().all(is_of_brokers)
-            && strike.stagger.is_some_and(|stagger| stopped < stagger.min && stagger.min < away)
+            && injection.targets.0.iter().all(is_of_brokers)
+            && injection.stagger.is_some_and(|stagger| stopped < stagger.min && stagger.min < away)
     };
     let node = section.node("stagger").or_else(|| section.node("pick"));
-    if let Some(node) = node.filter(|_| strikes.iter().any(is_hasty)) {
+    if let Some(node) = node.filter(|_| injections.iter().any(is_hasty)) {
         let message = format!("`{}` stops the next broker before the previous one is back", section.path);
         let label = format!("each is offline for {}, however short `for` is", show(away));
         let enough = show(away + Duration::from_secs(1));
@@ -210,7 +215,8 @@ pub(super) fn never_fires(sink: &mut Sink<'_>, path: &str, span: Span, at: Durat
 
 /// Most members that the faults add to each group.
 pub(super) fn added_members(faults: &[FaultPlan], consumer: &str, load: Duration) -> u32 {
-    let adds = |fault: &&FaultPlan| fault.strikes.iter().any(|strike| strike.adds_member_of(consumer));
+    let adds =
+        |fault: &&FaultPlan| fault.injections.iter().any(|injection| injection.adds_member_of(consumer));
     let firings = faults.iter().filter(adds).map(|fault| firings_max(fault, faults, load, faults.len()));
     firings.fold(0, u32::saturating_add).min(ADDED_MAX)
 }

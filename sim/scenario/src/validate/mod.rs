@@ -14,6 +14,7 @@ pub(super) mod disk;
 mod fault;
 mod group;
 mod hosts;
+mod injection;
 mod keys;
 mod lint;
 mod load;
@@ -28,7 +29,6 @@ pub(super) mod sites;
 mod steps;
 mod stream;
 mod stream_topics;
-mod strike;
 mod topic;
 mod transaction;
 mod trigger;
@@ -43,7 +43,7 @@ use super::diagnostic::{Sink, Span, TextProblem};
 use super::expect::Expectation;
 use super::limits::NAME_MAX;
 use super::matrix::Matrix;
-use super::plan::{Axis, ClusterPlan, FORMAT, FaultPlan, Leeway, Plan, RunSettings, Scenario, Setting};
+use super::plan::{Axis, ClusterPlan, FORMAT, FaultPlan, Plan, RunSettings, Scenario, Setting, Tolerance};
 use super::read::Section;
 use super::tree::{Entry, Kind, Node, Table};
 use super::{codes, schema};
@@ -216,10 +216,10 @@ fn plan(
             protocol: protocol.1,
             protocol_name: protocol.0,
             settings,
-            leeway: Leeway::default(),
+            tolerance: Tolerance::default(),
             sites,
         };
-        plan.leeway = plan.leeway_for_faults();
+        plan.tolerance = plan.leeway_for_faults();
         transaction::protocol(sink, &section_of(&file), &mut plan, &marks);
         stream_topics::check(sink, &plan, &marks);
         connector::check(sink, &plan, &marks);

@@ -199,9 +199,9 @@ pub(super) fn enough_brokers_at_first(
     let adds = |fault: &&FaultPlan| {
         let brokers = |target: &Target| matches!(target, Target::Broker(_));
         fault
-            .strikes
+            .injections
             .iter()
-            .any(|strike| strike.action == Action::Add && strike.targets.0.iter().any(brokers))
+            .any(|injection| injection.action == Action::Add && injection.targets.0.iter().any(brokers))
     };
     let add = faults.iter().find(adds);
     let (Some(brokers), Some(fault)) = (names.brokers(), add) else { return };

@@ -11,7 +11,7 @@ use crate::diagnostic::{Sink, TextProblem, suggest};
 use crate::expect::Expectation;
 use crate::expr::{MaxOf, Metric, Quantity, Window};
 use crate::lexer::Tokens;
-use crate::plan::{ClusterPlan, ConsumerPlan, Plan, ProducerPlan, Strike, TopicPlan};
+use crate::plan::{ClusterPlan, ConsumerPlan, Injection, Plan, ProducerPlan, TopicPlan};
 use crate::read::Section;
 use crate::target::Target;
 use crate::tree::Node;
@@ -374,11 +374,11 @@ fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
         let is = |table: &ConsumerPlan| matches!(target, Target::Consumer(name) if *name == table.name);
         plan.consumers.iter().any(|table| is(table) && table.output.is_none())
     };
-    let only_hits_readers = |strike: &Strike| {
-        let mut targets = strike.targets.0.iter().map(Target::base);
-        !strike.targets.0.is_empty() && targets.all(only_reads)
+    let only_hits_readers = |injection: &Injection| {
+        let mut targets = injection.targets.0.iter().map(Target::base);
+        !injection.targets.0.is_empty() && targets.all(only_reads)
     };
-    if plan.faults.iter().any(|one| one.name == fault && one.strikes.iter().all(only_hits_readers)) {
+    if plan.faults.iter().any(|one| one.name == fault && one.injections.iter().all(only_hits_readers)) {
         let message = format!("`{fault}` only affects consumers, and `rto` measures writes");
         let problem = TextProblem::new(codes::RTO_OF_READERS, place(node, &format!("rto({fault})")), message);
         sink.text(
@@ -389,11 +389,9 @@ fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
 }
 
 fn rpo_without_site(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
-    if plan
-        .faults
-        .iter()
-        .any(|one| one.name == fault && one.strikes.iter().all(|strike| strike.site_taken_down().is_none()))
-    {
+    if plan.faults.iter().any(|one| {
+        one.name == fault && one.injections.iter().all(|injection| injection.site_taken_down().is_none())
+    }) {
         let problem =
             TextProblem::new(codes::BAD_SITES, place(node, fault), format!("`{fault}` takes no site down"));
         sink.text(

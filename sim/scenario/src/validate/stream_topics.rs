@@ -80,7 +80,7 @@ fn conflict(plan: &Plan, stream: &StreamPlan) -> Option<(String, &'static str)> 
         ));
     }
     plan.faults.iter().find_map(|fault| {
-        let grown = fault.strikes.iter().find_map(|strike| match &strike.action {
+        let grown = fault.injections.iter().find_map(|injection| match &injection.action {
             Action::AddPartitions { topic, .. } => stream.topics().find(|own| *own == topic),
             _ => None,
         })?;

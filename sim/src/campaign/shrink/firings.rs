@@ -19,7 +19,7 @@ const OF_TRIGGER: [&str; 9] = ["at", "when", "after", "every", "from", "until", 
 pub(super) struct Firing {
     pub(super) fault: String,
     /// Index into the fault's `pick`.
-    strike: usize,
+    injection: usize,
     /// After the load began.
     pub(super) at: Duration,
     /// When it was over, if that was before the load ended.
@@ -41,7 +41,7 @@ pub(super) fn of(run: &RunOutcome, plan: &Plan) -> Vec<Firing> {
         let Some(began) = record.began else { continue };
         let firing = |from: Instant, until: Option<Instant>, brokers, is_turn| Firing {
             fault: record.name.clone(),
-            strike: record.strike,
+            injection: record.injection,
             at: from.since(start),
             until: until.map(|until| until.since(start)).filter(|until| *until < plan.run.duration),
             brokers,
@@ -113,16 +113,16 @@ fn chain<'p>(plan: &'p Plan, fault: &'p FaultPlan) -> impl Iterator<Item = &'p F
 impl Firing {
     /// A fault that does this and nothing else. `leader(orders/0)` and the like stay: they say why it matters who is hit.
     fn as_fault(&self, fault: &FaultPlan, written: &Table) -> Table {
-        let picked = written.get("pick").and_then(|pick| pick.get(self.strike)?.as_table());
+        let picked = written.get("pick").and_then(|pick| pick.get(self.injection)?.as_table());
         let own = written.iter().chain(picked.into_iter().flatten());
         let own = own.filter(|(key, _)| !OF_TRIGGER.contains(&key.as_str()) && *key != "weight");
         let mut table = Table::from_iter([("at".to_owned(), time(self.at))]);
         table.extend(own.map(|(key, value)| (key.clone(), value.clone())));
-        let strike = &fault.strikes[self.strike];
+        let injection = &fault.injections[self.injection];
         // The `for` of a restart begins when the process has stopped, and that of a fault with `stagger` for each target anew.
-        if strike.duration.is_some()
-            && strike.action != Action::Restart
-            && (self.is_turn || strike.stagger.is_none())
+        if injection.duration.is_some()
+            && injection.action != Action::Restart
+            && (self.is_turn || injection.stagger.is_none())
         {
             match self.until {
                 Some(until) => table.insert("for".to_owned(), time(until - self.at)),
@@ -138,7 +138,7 @@ impl Firing {
             let text = value.to_string();
             let is_drawn = text.contains("any(") || text.contains("any-follower(");
             if (is_drawn || self.is_turn) && !text.contains("link(") {
-                let is_disk = matches!(strike.action, Action::Disk(_));
+                let is_disk = matches!(injection.action, Action::Disk(_));
                 let named = brokers.iter().map(|it| if is_disk { format!("disk({it})") } else { it.clone() });
                 *value = one_or_list(named.map(Value::from).collect());
             }

@@ -192,7 +192,7 @@ mod tests {
         let text = crate::sample::scenario("").source + faults;
         let (scenario, _) = tribunal_scenario::parse("panics.toml", &text).expect("it is right");
         let runner = |plan: &Plan, seed: u64| {
-            let pauses = plan.faults.iter().any(|fault| fault.strikes[0].action == Action::Pause);
+            let pauses = plan.faults.iter().any(|fault| fault.injections[0].action == Action::Pause);
             assert!(!pauses, "offset {seed} is wrong");
             std::panic::resume_unwind(Box::new("another bug"))
         };

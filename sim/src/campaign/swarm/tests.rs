@@ -19,8 +19,8 @@ fn every_world_is_a_valid_scenario_and_together_they_have_every_action_and_table
         let world = World::draw(number, &Fixed::default());
         let (scenario, _) =
             scenario_of(&world).unwrap_or_else(|problems| panic!("world {number}: {problems}"));
-        let strikes = scenario.variants[0].faults.iter().flat_map(|fault| &fault.strikes);
-        words.extend(strikes.map(|strike| strike.as_written().action.name().to_owned()));
+        let injections = scenario.variants[0].faults.iter().flat_map(|fault| &fault.injections);
+        words.extend(injections.map(|injection| injection.as_written().action.name().to_owned()));
         words.extend(world.scenario.keys().cloned());
     }
     let mut missing: Vec<&str> =

@@ -44,9 +44,9 @@ pub fn silent_faults<'a>(
                     _ if fired => {
                         let seeds = format::plural(seeds, "run");
                         let what = fault
-                            .strikes
+                            .injections
                             .iter()
-                            .find_map(|strike| strike.action.counts())
+                            .find_map(|injection| injection.action.counts())
                             .unwrap_or("operation");
                         format!("it fired but affected no {what} in any of {seeds}")
                     }

@@ -7,7 +7,7 @@ use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use crate::checker::FinishedRun;
-use crate::evidence::view::{ClusterView, GroupView, Happening, Phase, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView, GroupView, Phase};
 
 /// A time in which a group owes nothing: faults keep the coordinator down, and none has taken its place; or it is empty.
 #[derive(Clone, Copy, Debug)]
@@ -25,43 +25,50 @@ pub(crate) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Du
     let mut down: Option<Instant> = None;
     let mut given_up = Instant::START;
     let mut stopping = BTreeSet::new();
-    for happening in &cluster.happenings {
-        let is_coordinator = happening.node.is_some() && happening.node == coordinator;
-        let back = match &happening.what {
-            What::Event(Event::GroupsLoaded { partition, .. }) if Some(partition.partition) == view.home => {
-                coordinator = happening.node;
+    for cluster_event in &cluster.cluster_events {
+        let is_coordinator = cluster_event.node.is_some() && cluster_event.node == coordinator;
+        let back = match &cluster_event.what {
+            ClusterEventKind::Event(Event::GroupsLoaded { partition, .. })
+                if Some(partition.partition) == view.home =>
+            {
+                coordinator = cluster_event.node;
                 true
             }
-            What::Crashed | What::Stopped | What::PowerLost | What::Paused if is_coordinator => {
-                down.get_or_insert(happening.at);
-                if happening.what == What::PowerLost {
-                    given_up = happening.at.after(join_timeout);
+            ClusterEventKind::Crashed
+            | ClusterEventKind::Stopped
+            | ClusterEventKind::PowerLost
+            | ClusterEventKind::Paused
+                if is_coordinator =>
+            {
+                down.get_or_insert(cluster_event.at);
+                if cluster_event.what == ClusterEventKind::PowerLost {
+                    given_up = cluster_event.at.after(join_timeout);
                 }
                 false
             }
-            What::Event(Event::ShutdownBegan { broker }) => {
+            ClusterEventKind::Event(Event::ShutdownBegan { broker }) => {
                 stopping.insert(Some(*broker));
                 false
             }
-            What::Started => {
-                stopping.remove(&happening.node);
+            ClusterEventKind::Started => {
+                stopping.remove(&cluster_event.node);
                 false
             }
-            What::Event(Event::GroupsResigned { partition, .. })
+            ClusterEventKind::Event(Event::GroupsResigned { partition, .. })
                 if is_coordinator && Some(partition.partition) == view.home =>
             {
                 // A process that shuts down may wait long for a controller afterwards.
                 let is_stopping = stopping.contains(&coordinator);
-                let from = is_stopping.then_some(happening.at);
-                down = down.or(from).or_else(|| without_successor(cluster, partition, happening.at));
+                let from = is_stopping.then_some(cluster_event.at);
+                down = down.or(from).or_else(|| without_successor(cluster, partition, cluster_event.at));
                 false
             }
-            What::Resumed => is_coordinator,
-            What::Phase(phase) => *phase == Phase::Settle,
+            ClusterEventKind::Resumed => is_coordinator,
+            ClusterEventKind::Phase(phase) => *phase == Phase::Settle,
             _ => false,
         };
         if back && let Some(from) = down.take() {
-            absences.push(Absence { from, until: happening.at.max(given_up) });
+            absences.push(Absence { from, until: cluster_event.at.max(given_up) });
         }
     }
     absences
@@ -71,21 +78,21 @@ pub(crate) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Du
 fn without_successor(cluster: &ClusterView, log: &TopicPartition, resigned: Instant) -> Option<Instant> {
     let mut gaps = cluster.leaderless.iter().filter(|gap| gap.partition == *log);
     let gap = gaps.find(|gap| gap.until.is_none_or(|until| resigned < until))?;
-    let later = &cluster.happenings[cluster.happenings.partition_point(|it| it.at < resigned)..];
-    let is_loaded = |happening: &Happening| matches!(&happening.what, What::Event(Event::GroupsLoaded { partition, .. }) if partition == log);
+    let later = &cluster.cluster_events[cluster.cluster_events.partition_point(|it| it.at < resigned)..];
+    let is_loaded = |cluster_event: &ClusterEvent| matches!(&cluster_event.what, ClusterEventKind::Event(Event::GroupsLoaded { partition, .. }) if partition == log);
     (!later.iter().take_while(|it| it.at < gap.from).any(is_loaded)).then_some(resigned)
 }
 
 /// When a fault of the brokers was at work on a replica that the group's log needs. The coordinator cannot commit a decision then, and
 /// the controllers may be unable to shrink the ISR.
 pub(crate) fn while_log_is_hindered(view: &GroupView, run: &FinishedRun<'_>) -> Vec<Absence> {
-    let isrs = run.view.internal_moves.iter().filter_map(|happening| match &happening.what {
-        What::Event(
+    let isrs = run.view.internal_moves.iter().filter_map(|cluster_event| match &cluster_event.what {
+        ClusterEventKind::Event(
             Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
         ) if partition.topic.as_str() == TopicName::CONSUMER_OFFSETS
             && Some(partition.partition) == view.home =>
         {
-            Some((happening.at, isr))
+            Some((cluster_event.at, isr))
         }
         _ => None,
     });

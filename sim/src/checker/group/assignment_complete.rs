@@ -236,7 +236,7 @@ mod tests {
 
     use super::super::sample::GroupSample;
     use super::*;
-    use crate::evidence::view::{Phase, What};
+    use crate::evidence::view::{ClusterEventKind, Phase};
 
     fn of_two() -> GroupSample {
         let mut sample = GroupSample::new();
@@ -373,9 +373,9 @@ mod tests {
         let verdict = |assignor: &str, down: Option<u64>, lost: u64| {
             let mut sample = held_back(assignor, 10, Some(20));
             if let Some(down) = down {
-                sample.happens(down, 1, What::Crashed);
+                sample.happens(down, 1, ClusterEventKind::Crashed);
             }
-            sample.happens(20_000, 1, What::Phase(Phase::Settle));
+            sample.happens(20_000, 1, ClusterEventKind::Phase(Phase::Settle));
             sample.loses_its_only_controller(lost);
             sample.sample.judged(Guarantee::AssignmentComplete)
         };

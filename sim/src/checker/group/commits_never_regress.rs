@@ -23,7 +23,7 @@ use super::Stored;
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Commit, CommitOutcome, PositionReset};
-use crate::evidence::view::{AcceptedCommit, GroupView, What};
+use crate::evidence::view::{AcceptedCommit, ClusterEventKind, GroupView};
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -128,7 +128,9 @@ fn began_again(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Opt
     let (group, state) = (run.group(&higher.group)?, run.partition(partition)?);
     let elected_between = |since: Instant, until: Instant| {
         let mut within = run.happenings_of(partition).iter().filter(|it| since <= it.at && it.at <= until);
-        within.any(|it| matches!(&it.what, What::Event(Event::LeaderElected { leader: Some(_), .. })))
+        within.any(|it| {
+            matches!(&it.what, ClusterEventKind::Event(Event::LeaderElected { leader: Some(_), .. }))
+        })
     };
     let explains = |reset: &PositionReset| {
         let Some(from) = reset.from.filter(|from| reset.to <= offset && offset < *from) else { return false };

@@ -44,7 +44,7 @@ pub use super::standstill::Reason;
 
 /// A time in which a group had something to read and did not get further.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Standstill {
+pub struct GroupStall {
     /// The table of the group.
     pub group: String,
     /// From.
@@ -83,7 +83,7 @@ impl Checker for GroupsProgress {
     }
 
     fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
-        let Case::Standstill(standstill) = &violation.case else { return None };
+        let Case::GroupStall(standstill) = &violation.case else { return None };
         let table = run.plan.consumers.iter().find(|table| table.name == standstill.group)?;
         let subject = match standstill.reason {
             Reason::Refused(_) => Subject::new(Reach::Coordination, standstill.until),
@@ -111,17 +111,17 @@ impl Checker for GroupsProgress {
 }
 
 /// The times in which a group stood still although nothing on purpose held it up.
-fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag, gaps: &[Gap]) -> Vec<Standstill> {
+fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag, gaps: &[Gap]) -> Vec<GroupStall> {
     let (mut all, recovery) = (Vec::new(), run.recovery_time());
     for gap in gaps {
-        let mut found: Vec<Standstill> = Vec::new();
+        let mut found: Vec<GroupStall> = Vec::new();
         // A fault may end a standstill, as a restart does, or give it a reason. That makes the time before it no better.
         for until in ends_of_long_calms(group, run, gap, recovery).into_iter().chain([gap.until]) {
             let Some(reason) = reason(group, run, gap.from, until) else { continue };
             // Without a known reason each part needs an excuse of its own.
             found.pop_if(|earlier| earlier.reason == reason && reason != Reason::Unknown);
             let waiting = if until == gap.until { gap.waiting } else { lag.at(until) };
-            found.push(Standstill {
+            found.push(GroupStall {
                 group: group.table.name.clone(),
                 from: gap.from,
                 until,
@@ -176,7 +176,7 @@ fn ends_of_long_calms(
 }
 
 /// A group whose members never got a record, because they were all refused, or the topic of committed offsets cannot be created.
-fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>, lag: u64) -> Option<Standstill> {
+fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>, lag: u64) -> Option<GroupStall> {
     let first = group.lives.first()?;
     if !group.lives.iter().all(|life| life.deliveries.is_empty()) {
         return None;
@@ -198,14 +198,14 @@ fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>, lag: u64) -> Option<Sta
         return None;
     }
     let group = group.table.name.clone();
-    Some(Standstill { group, from: first.began, until: run.end, waiting, reason })
+    Some(GroupStall { group, from: first.began, until: run.end, waiting, reason })
 }
 
 /// A group whose last member was refused for good: nobody reads what has come since.
-fn given_up(group: &Group<'_>, run: &FinishedRun<'_>, waiting: u64) -> Option<Standstill> {
+fn given_up(group: &Group<'_>, run: &FinishedRun<'_>, waiting: u64) -> Option<GroupStall> {
     let last = group.lives.iter().max_by_key(|life| life.ended.unwrap_or(run.end))?;
     let (from, reason) = (last.ended?, Reason::Refused(last.refused?));
-    (waiting > 0).then(|| Standstill {
+    (waiting > 0).then(|| GroupStall {
         group: group.table.name.clone(),
         from,
         until: run.end,
@@ -214,7 +214,7 @@ fn given_up(group: &Group<'_>, run: &FinishedRun<'_>, waiting: u64) -> Option<St
     })
 }
 
-fn violation(standstill: Standstill) -> Violation {
+fn violation(standstill: GroupStall) -> Violation {
     // A rule may still find the setting behind one without a reason of its own.
     let why = standstill.reason.text().map_or_else(String::new, |why| format!(": {why}"));
     let text = format!(
@@ -223,7 +223,7 @@ fn violation(standstill: Standstill) -> Violation {
         standstill.until.since(standstill.from).as_secs(),
         standstill.waiting
     );
-    Violation { at: Some(standstill.from), case: Case::Standstill(standstill), ..Violation::saying(text) }
+    Violation { at: Some(standstill.from), case: Case::GroupStall(standstill), ..Violation::saying(text) }
 }
 
 #[cfg(test)]
@@ -241,7 +241,7 @@ mod tests {
     use super::*;
     use crate::evidence::fault::FaultRecord;
     use crate::evidence::history::{CommittedRead, Transaction, TransactionEnd};
-    use crate::evidence::view::What;
+    use crate::evidence::view::ClusterEventKind;
 
     /// `billing` of the sample: a poll may take 3 s, and the run is over after 60 s.
     fn sample() -> GroupSample {
@@ -310,7 +310,7 @@ mod tests {
             let other = sample.life("billing-1", "b");
             sample.becomes_coordinator(10, 1);
             sample.rebalances(20, Some(50));
-            sample.happens(30, 1, What::PowerLost);
+            sample.happens(30, 1, ClusterEventKind::PowerLost);
             sample.becomes_coordinator(40, 2);
             sample.assigned(50, 2, &[("b", &[0])]);
             sample.owns(other, 0, 2, (50, Some(60)));
@@ -400,7 +400,7 @@ mod tests {
         let nap = |target: &str| FaultRecord {
             name: "nap".to_owned(),
             firing: None,
-            strike: 0,
+            injection: 0,
             began: Some(Instant::from_nanos(2_100_000_000)),
             ended: Some(Instant::from_nanos(8_900_000_000)),
             targets: vec![target.to_owned()],
@@ -553,7 +553,7 @@ mod tests {
         sample.sample.plan.cluster.config.group.offsets_topic_replication_factor = 1;
         sample.becomes_coordinator(10, 1);
         sample.has_a_fault((57_500, 59_000));
-        sample.happens(57_500, 1, What::Crashed);
+        sample.happens(57_500, 1, ClusterEventKind::Crashed);
         sample.has_no_coordinator(57_600, 59_000);
         sample.becomes_coordinator(59_000, 1);
         let found = sample.finish(GroupsProgress).violations;

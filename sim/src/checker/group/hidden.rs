@@ -13,7 +13,7 @@ use tribunal_engine::time::Instant;
 
 use super::Group;
 use crate::evidence::history::{RecordId, Send, SendOutcome};
-use crate::evidence::view::{Append, ClusterView, PartitionView, What};
+use crate::evidence::view::{Append, ClusterEventKind, ClusterView, PartitionView};
 
 /// Of each partition some offsets, each with a moment at which it became readable.
 pub(super) type Hidden<'a> = BTreeMap<&'a TopicPartition, Vec<(Instant, Offset)>>;
@@ -99,10 +99,13 @@ impl<'a> Chosen<'a> {
 /// The markers of transactions.
 pub(super) fn markers(view: &ClusterView) -> Hidden<'_> {
     let mut chosen = Chosen::new(view);
-    for happening in &view.happenings {
-        let What::Event(Event::TransactionEnded { partition, at, .. }) = &happening.what else { continue };
-        let Some((log, broker)) = chosen.log(partition).zip(happening.node) else { continue };
-        let written = log.state.held(broker, *at, happening.at);
+    for cluster_event in &view.cluster_events {
+        let ClusterEventKind::Event(Event::TransactionEnded { partition, at, .. }) = &cluster_event.what
+        else {
+            continue;
+        };
+        let Some((log, broker)) = chosen.log(partition).zip(cluster_event.node) else { continue };
+        let written = log.state.held(broker, *at, cluster_event.at);
         log.places.extend(written.map(|append| (*at, Some(append.batch.epoch))));
     }
     chosen.hidden()

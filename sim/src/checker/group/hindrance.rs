@@ -193,7 +193,7 @@ fn has_slow_poll(
     };
     let faults: Vec<_> = run.faults.iter().filter_map(|fault| Some((fault.began?, fault.ended))).collect();
     let pause_of_it = |fault: &FaultRecord| {
-        fault.planned(run.plan).filter(|(_, strike)| strike.action == Action::Pause)?;
+        fault.planned(run.plan).filter(|(_, injection)| injection.action == Action::Pause)?;
         run.view.hits.time_of(fault, as_target(life, fault)?)
     };
     let pauses: Vec<_> = run.faults.iter().filter_map(pause_of_it).collect();

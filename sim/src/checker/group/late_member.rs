@@ -14,7 +14,7 @@ use crate::checker::group::Group;
 use crate::checker::group::ownership::{Interval, intervals};
 use crate::checker::{Excuse, FinishedRun, Violation};
 use crate::evidence::history::Delivery;
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 
 impl FinishedRun<'_> {
     /// Excuses that a partition has several owners: all but the newest are static members that were late.
@@ -60,8 +60,8 @@ impl FinishedRun<'_> {
     ) -> bool {
         let lately = |at: Instant| from.since(at) < group.table.config.request_timeout;
         let log = self.log_of_group(group.id);
-        let mut loads = self.view.happenings.iter().rev().filter(|one| one.at < until).filter(
-            |one| matches!(&one.what, What::Event(Event::GroupsLoaded { partition, .. }) if *partition == log),
+        let mut loads = self.view.cluster_events.iter().rev().filter(|one| one.at < until).filter(
+            |one| matches!(&one.what, ClusterEventKind::Event(Event::GroupsLoaded { partition, .. }) if *partition == log),
         );
         let last = loads.next();
         let moved = loads.next().and(last).map(|load| load.at);
@@ -70,7 +70,7 @@ impl FinishedRun<'_> {
         // The heartbeat that tells it of the rebalance waits until the copies of the log have what any group wrote
         // before, and so does the commit before it joins.
         needed.extend(self.view.internal_moves.iter().flat_map(|one| match &one.what {
-            What::Event(
+            ClusterEventKind::Event(
                 Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
             ) if *partition == log => &isr[..],
             _ => &[],

@@ -136,7 +136,7 @@ impl Group<'_> {
             GroupProtocol::Classic => Duration::ZERO,
             GroupProtocol::Consumer => broker.group.consumer_session_timeout,
         };
-        member.max_poll_interval + session + broker.broker_session_timeout + plan.leeway.wait + SLACK
+        member.max_poll_interval + session + broker.broker_session_timeout + plan.tolerance.wait + SLACK
     }
 
     /// By when the group must know of a partition that was added during the run: its members refresh their metadata from time to time.
@@ -150,7 +150,7 @@ impl Group<'_> {
         let classic =
             config.membership.as_ref().filter(|member| member.group_protocol == GroupProtocol::Classic);
         let rebalance = classic.map(|member| member.max_poll_interval + JOIN_GROUP_TIMEOUT_LAPSE);
-        config.request_timeout.max(rebalance.unwrap_or_default()) + self.plan.leeway.wait
+        config.request_timeout.max(rebalance.unwrap_or_default()) + self.plan.tolerance.wait
     }
 }
 

@@ -127,7 +127,7 @@ mod tests {
     use super::super::groups;
     use super::super::sample::GroupSample;
     use super::*;
-    use crate::evidence::view::{Phase, What};
+    use crate::evidence::view::{ClusterEventKind, Phase};
 
     // The sample's members are waited for 3 s, a dead coordinator 9 s, and their requests 5 s.
     const LIMIT: u64 = 17_000;
@@ -185,7 +185,7 @@ mod tests {
         sample.becomes_coordinator(1, 1);
         sample.joined(1, "a", None);
         sample.rebalances(2, None);
-        sample.happens(5_000, 1, What::Crashed);
+        sample.happens(5_000, 1, ClusterEventKind::Crashed);
         sample.becomes_coordinator(back, 2);
         sample.rebalances(back + 100, Some(back + 1_000));
         sample
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn members_may_wait_for_a_coordinator_without_power_until_their_requests_time_out() {
-        let ends_after = |what: What, millis: u64| {
+        let ends_after = |what: ClusterEventKind, millis: u64| {
             let mut sample = GroupSample::new();
             sample.becomes_coordinator(1, 1);
             sample.joined(1, "a", None);
@@ -208,9 +208,13 @@ mod tests {
             sample.finish(RebalanceEnds).violated()
         };
         // Requests of the sample's members time out after 30 s.
-        assert_eq!(ends_after(What::PowerLost, 35_000 + LIMIT), 0);
-        assert_eq!(ends_after(What::PowerLost, 35_100 + LIMIT), 1);
-        assert_eq!(ends_after(What::Crashed, 35_000), 1, "a machine that lives resets their connections");
+        assert_eq!(ends_after(ClusterEventKind::PowerLost, 35_000 + LIMIT), 0);
+        assert_eq!(ends_after(ClusterEventKind::PowerLost, 35_100 + LIMIT), 1);
+        assert_eq!(
+            ends_after(ClusterEventKind::Crashed, 35_000),
+            1,
+            "a machine that lives resets their connections"
+        );
     }
 
     #[test]
@@ -231,8 +235,8 @@ mod tests {
         sample.becomes_coordinator(1, 1);
         sample.joined(1, "a", None);
         sample.rebalances(2, None);
-        sample.happens(5_000, 1, What::Crashed);
-        sample.happens(2 * LIMIT, 1, What::Phase(Phase::Settle));
+        sample.happens(5_000, 1, ClusterEventKind::Crashed);
+        sample.happens(2 * LIMIT, 1, ClusterEventKind::Phase(Phase::Settle));
         sample.becomes_coordinator(3 * LIMIT + 100, 2);
         assert_eq!(sample.finish(RebalanceEnds).violated(), 1);
     }
@@ -243,7 +247,7 @@ mod tests {
         sample.becomes_coordinator(1, 1);
         sample.joined(1, "a", None);
         sample.rebalances(2, Some(5_000 + 2 * LIMIT));
-        sample.happens(5_000, 2, What::Crashed);
+        sample.happens(5_000, 2, ClusterEventKind::Crashed);
         assert_eq!(sample.finish(RebalanceEnds).violated(), 1);
     }
 
@@ -274,14 +278,14 @@ mod tests {
             let partition = || TopicPartition::new(topic, if topic == "orders" { 0 } else { home.0 });
             let (epoch, isr, reason) = (LeaderEpoch(2), Vec::new(), ElectionReason::LeaderLost);
             let nobody = Event::LeaderElected { partition: partition(), leader: None, epoch, isr, reason };
-            sample.happens(lost, 100, What::Event(nobody));
+            sample.happens(lost, 100, ClusterEventKind::Event(nobody));
             for broker in 1..=3 {
-                sample.happens(lost, broker, What::PowerLost);
+                sample.happens(lost, broker, ClusterEventKind::PowerLost);
                 let back = Event::Recovered { partition: partition(), end: Offset::ZERO };
-                sample.happens(lost, broker, What::Event(back));
+                sample.happens(lost, broker, ClusterEventKind::Event(back));
             }
             let asks = Event::LeaderAwaited { partition: partition(), of: Vec::new() };
-            sample.happens(lost, 100, What::Event(asks));
+            sample.happens(lost, 100, ClusterEventKind::Event(asks));
             sample.sample.judged(Guarantee::RebalanceEnds)
         };
         assert_eq!(verdict("__consumer_offsets", LIMIT), "protocol=longest-log-leads");

@@ -8,7 +8,7 @@ use tribunal_scenario::plan::ConsumerPlan;
 
 use crate::checker::{Excuse, FinishedRun};
 use crate::evidence::history::MemberLife;
-use crate::evidence::view::{GroupView, Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, GroupView};
 
 /// What allows the first refusal with this error; `None` if nothing does.
 pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCode) -> Option<Excuse> {
@@ -70,16 +70,16 @@ impl Refusal<'_, '_> {
 
     /// Whenever a coordinator took or loaded an id under the name of the member, until the refusal. Not the arrivals
     /// of the group: they lack what a deposed coordinator has said, and whom the next one has forgotten.
-    fn under_its_name(&self) -> Vec<(&Happening, &str)> {
+    fn under_its_name(&self) -> Vec<(&ClusterEvent, &str)> {
         let Some(name) = self.table.instance_id(&self.life.name) else { return Vec::new() };
         let is_its =
             |group: &str, instance: Option<&str>| group == self.life.group && instance == Some(name.as_str());
-        let before = self.run.view.happenings.iter().filter(|it| it.at <= self.at);
+        let before = self.run.view.cluster_events.iter().filter(|it| it.at <= self.at);
         let named = before.filter_map(|it| match &it.what {
-            What::Event(Event::GroupMemberJoined { group, member, instance, .. }) => {
+            ClusterEventKind::Event(Event::GroupMemberJoined { group, member, instance, .. }) => {
                 is_its(group, instance.as_deref()).then_some((it, member.as_str()))
             }
-            What::Event(Event::GroupLoaded { group, members, .. }) => {
+            ClusterEventKind::Event(Event::GroupLoaded { group, members, .. }) => {
                 let (member, _) = members.iter().find(|(_, instance)| is_its(group, instance.as_deref()))?;
                 Some((it, member.as_str()))
             }
@@ -121,7 +121,7 @@ impl Refusal<'_, '_> {
         let is_another = |member: &str| self.life.ownerships.iter().all(|own| own.member != member);
         let named = self.under_its_name();
         // A join that its coordinator could not commit appears only when the next one loads it.
-        let is_first = |it: &Happening, member: &str| {
+        let is_first = |it: &ClusterEvent, member: &str| {
             is_join(it) || !named.iter().any(|(other, id)| is_join(other) && *id == member)
         };
         named.iter().find(|(it, member)| {
@@ -136,12 +136,14 @@ impl Refusal<'_, '_> {
     fn was_still_there(&self, member: &str, joined: Instant) -> bool {
         let (id, began) = (&self.life.group, self.life.began);
         let log = self.run.log_of_group(id);
-        let since = self.run.view.happenings.iter().rev().filter(|it| joined < it.at && it.at <= began);
+        let since = self.run.view.cluster_events.iter().rev().filter(|it| joined < it.at && it.at <= began);
         let mut loads = since.filter_map(|it| match &it.what {
-            What::Event(Event::GroupLoaded { group, members, .. }) if group == id => {
+            ClusterEventKind::Event(Event::GroupLoaded { group, members, .. }) if group == id => {
                 Some(members.iter().any(|(loaded, _)| loaded == member))
             }
-            What::Event(Event::GroupsLoaded { partition, groups: 0 }) if *partition == log => Some(false),
+            ClusterEventKind::Event(Event::GroupsLoaded { partition, groups: 0 }) if *partition == log => {
+                Some(false)
+            }
             _ => None,
         });
         loads.next().unwrap_or(true) && !self.view.had_left(member, began)
@@ -162,8 +164,8 @@ impl Refusal<'_, '_> {
     }
 }
 
-fn is_join(happening: &Happening) -> bool {
-    matches!(happening.what, What::Event(Event::GroupMemberJoined { .. }))
+fn is_join(cluster_event: &ClusterEvent) -> bool {
+    matches!(cluster_event.what, ClusterEventKind::Event(Event::GroupMemberJoined { .. }))
 }
 
 #[cfg(test)]
@@ -218,7 +220,11 @@ mod tests {
     /// Broker 2 takes the group up at 3 s, and has read that this id has the name.
     fn loads(sample: &mut GroupSample, id: &str) {
         let (group, members) = ("billing".to_owned(), vec![(id.to_owned(), Some("desk-0".to_owned()))]);
-        sample.happens(3_000, 2, What::Event(Event::GroupLoaded { group, epoch: 1, members, stable: true }));
+        sample.happens(
+            3_000,
+            2,
+            ClusterEventKind::Event(Event::GroupLoaded { group, epoch: 1, members, stable: true }),
+        );
     }
 
     #[test]

@@ -41,7 +41,7 @@ impl FinishedRun<'_> {
             let life = group.lives.iter().rfind(|life| life.name == name && life.began <= at);
             let first = life.and_then(|life| Some(life.deliveries.first()?.processed?.since(life.began)));
             first.is_some_and(|idle| {
-                idle + self.plan.leeway.clock >= self.plan.cluster.config.transaction.id_expiration
+                idle + self.plan.tolerance.clock >= self.plan.cluster.config.transaction.id_expiration
             })
         };
         within.find_map(|(info, send)| match &send.outcome {

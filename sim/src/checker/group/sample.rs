@@ -13,7 +13,7 @@ use crate::evidence::damage::DamageKind;
 use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
-use crate::evidence::view::{ClusterView, Happening, Leaderless, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView, Leaderless};
 
 const GROUP: &str = "billing";
 
@@ -197,7 +197,11 @@ impl GroupSample {
     /// The disk of the only controller is replaced.
     pub(crate) fn loses_its_only_controller(&mut self, when: u64) {
         let (role, epoch) = (QuorumRole::Leader, LeaderEpoch(1));
-        self.happens(when, 100, What::Event(Event::QuorumRoleChanged { role, epoch, leader: None }));
+        self.happens(
+            when,
+            100,
+            ClusterEventKind::Event(Event::QuorumRoleChanged { role, epoch, leader: None }),
+        );
         self.sample.fault("action = \"replace-disk\", target = \"broker 1\"", &[], None);
         let fault = self.sample.faults.last_mut().expect("it has just struck");
         (fault.began, fault.ended) = (Some(at(when)), Some(at(when)));
@@ -217,12 +221,12 @@ impl GroupSample {
     // ---- what coordinators said ----
 
     fn event(&mut self, when: u64, event: Event) {
-        self.happens(when, self.teller.0, What::Event(event));
+        self.happens(when, self.teller.0, ClusterEventKind::Event(event));
     }
 
     /// Something happens to a broker.
-    pub(crate) fn happens(&mut self, when: u64, broker: i32, what: What) {
-        self.sample.take(Happening { at: at(when), node: Some(NodeId(broker)), what });
+    pub(crate) fn happens(&mut self, when: u64, broker: i32, what: ClusterEventKind) {
+        self.sample.take(ClusterEvent { at: at(when), node: Some(NodeId(broker)), what });
     }
 
     /// A broker reads the log that the group is stored in, which does not know it yet.

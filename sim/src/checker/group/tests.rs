@@ -8,7 +8,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_scenario::Guarantee;
 
 use super::sample::GroupSample;
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 use crate::judge::promise::{self, Verdict, judge};
 
 /// How long offsets are retained, in milliseconds.
@@ -100,10 +100,10 @@ fn earliest_may_lie_before_a_position_that_another_leader_had_deleted() {
         let partition = TopicPartition::new("orders", 0);
         sample.committed(10, 0, 4, ("a", 1, 1));
         let deletion = Event::LogStart { partition: partition.clone(), log_start: Offset(start) };
-        sample.happens(20, 1, What::Event(deletion));
+        sample.happens(20, 1, ClusterEventKind::Event(deletion));
         let (leader, isr, reason) = (Some(NodeId(2)), vec![NodeId(2)], ElectionReason::LeaderLost);
         let election = Event::LeaderElected { partition, leader, epoch: LeaderEpoch(1), isr, reason };
-        sample.happens(elected, 100, What::Event(election));
+        sample.happens(elected, 100, ClusterEventKind::Event(election));
         sample.is_moved(life, 0, 40, moved);
         for (at, offset) in commits {
             sample.committed(*at, 0, *offset, ("a", 1, 1));
@@ -148,7 +148,7 @@ fn what_a_member_did_not_finish_may_be_deleted_before_it_is_given_again() {
         let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
         sample.is_given(one, 0, 0..1);
         let partition = TopicPartition::new("orders", 0);
-        sample.happens(45, 1, What::Event(Event::LogStart { partition, log_start: Offset(1) }));
+        sample.happens(45, 1, ClusterEventKind::Event(Event::LogStart { partition, log_start: Offset(1) }));
         if moved {
             sample.is_moved(other, 0, 50, (0, 1));
         }
@@ -174,7 +174,7 @@ fn what_was_still_there_when_a_group_went_to_the_end_was_skipped_by_latest() {
     let life = sample.life("billing-0", "a");
     let mut deletes = |when: u64, log_start: Offset| {
         let partition = TopicPartition::new("orders", 0);
-        sample.happens(when, 1, What::Event(Event::LogStart { partition, log_start }));
+        sample.happens(when, 1, ClusterEventKind::Event(Event::LogStart { partition, log_start }));
     };
     deletes(45, Offset(3));
     deletes(55, Offset(5));
@@ -198,7 +198,7 @@ fn what_is_deleted_after_a_group_went_over_it_was_skipped_all_the_same() {
     let life = sample.life("billing-0", "a");
     sample.processes(life, 0, 1..3);
     let partition = TopicPartition::new("orders", 0);
-    sample.happens(5_000, 1, What::Event(Event::LogStart { partition, log_start: Offset(1) }));
+    sample.happens(5_000, 1, ClusterEventKind::Event(Event::LogStart { partition, log_start: Offset(1) }));
     sample.log_of(0, 3);
     sample.sample.history.final_reads.values_mut().for_each(|log| _ = log.remove(0));
     assert_eq!(judged(&sample, Guarantee::AtLeastOnceProcessing), Verdict::Broken);
@@ -269,7 +269,7 @@ fn harm_that_came_later_or_elsewhere_explains_no_lost_commit() {
         Verdict::Broken
     );
     assert_eq!(
-        verdict(|sample| (1..=3).for_each(|broker| sample.happens(30, broker, What::PowerLost))),
+        verdict(|sample| (1..=3).for_each(|broker| sample.happens(30, broker, ClusterEventKind::PowerLost))),
         Verdict::Broken,
         "it took nothing"
     );

@@ -15,7 +15,7 @@ use tribunal_engine::variant::TransactionProtocol;
 use super::super::FinishedRun;
 use super::Excuse;
 use crate::evidence::history::{RecordId, Send};
-use crate::evidence::view::{Append, What};
+use crate::evidence::view::{Append, ClusterEventKind};
 
 impl FinishedRun<'_> {
     /// Excuses that a record was not recognised, or was overtaken: after it was sent, and between two batches of its
@@ -61,11 +61,13 @@ impl FinishedRun<'_> {
         let mut opened = (Instant::START, Offset::ZERO);
         let earlier = self.happenings_of(partition).iter().take_while(|it| it.at <= append.at);
         earlier.filter(|it| it.node == Some(append.broker)).any(|it| match it.what {
-            What::Event(Event::Recovered { end, .. }) => {
+            ClusterEventKind::Event(Event::Recovered { end, .. }) => {
                 opened = (it.at, end);
                 false
             }
-            What::Event(Event::LogStart { log_start, .. }) if offset < log_start && opened.1 < log_start => {
+            ClusterEventKind::Event(Event::LogStart { log_start, .. })
+                if offset < log_start && opened.1 < log_start =>
+            {
                 state.held(append.broker, log_start.plus(-1), it.at).is_none_or(|last| last.at < opened.0)
             }
             _ => false,
@@ -80,7 +82,7 @@ impl FinishedRun<'_> {
     ) -> Option<Excuse> {
         let config = &self.plan.cluster.config;
         let expiration = config.producer_id_expiration;
-        if self.end.since(Instant::START) + self.plan.leeway.clock
+        if self.end.since(Instant::START) + self.plan.tolerance.clock
             < expiration.max(config.producer_id_expiration_check_interval)
         {
             return None;
@@ -104,7 +106,7 @@ impl FinishedRun<'_> {
                 None => self.history.send(*last)?.invoked,
             };
             // Timestamps are whole milliseconds.
-            Some(next.at.since(stamped) + self.plan.leeway.clock + Duration::from_millis(1) > expiration)
+            Some(next.at.since(stamped) + self.plan.tolerance.clock + Duration::from_millis(1) > expiration)
         };
         let mut neighbours = places.iter().zip(places.keys().skip(1));
         neighbours.any(|pair| is_silence(pair) == Some(true)).then(|| {

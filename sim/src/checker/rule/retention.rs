@@ -14,7 +14,7 @@ use super::super::FinishedRun;
 use super::Excuse;
 use super::record::repeats;
 use crate::evidence::history::Send;
-use crate::evidence::view::{Deletion, What};
+use crate::evidence::view::{ClusterEventKind, Deletion};
 
 /// What a record may take in a log besides its value and its headers: the header of a batch of its own, its key and its own fields.
 const RECORD_OVERHEAD_MAX: usize = 128;
@@ -36,7 +36,7 @@ impl FinishedRun<'_> {
         }
         let kept = u64::try_from(log.retention_millis).ok().map(Duration::from_millis);
         let age = deletion.at.since(send.invoked);
-        if kept.is_some_and(|kept| age < kept && kept <= age + self.plan.leeway.clock) {
+        if kept.is_some_and(|kept| age < kept && kept <= age + self.plan.tolerance.clock) {
             let sentence = "Retention compares a record's timestamp with the broker's wall clock. A wrong clock on the producer or the broker makes records expire early.";
             return Some(Excuse::new(format!("retention.ms={}", log.retention_millis), sentence));
         }
@@ -76,7 +76,7 @@ impl FinishedRun<'_> {
             };
             let bytes = |send: &Send| (send.size + RECORD_OVERHEAD_MAX) as u64 + self.history.header_bytes(send.record);
             let markers = self.markers_since(wanted, Instant::START).iter().take_while(|it| it.at <= deletion.at).filter(|it| {
-                matches!(&it.what, What::Event(Event::TransactionEnded { at, .. }) if *at >= deletion.log_start)
+                matches!(&it.what, ClusterEventKind::Event(Event::TransactionEnded { at, .. }) if *at >= deletion.log_start)
             });
             let markers = markers.count() as u64;
             let sent: u64 = here().filter(stays).chain(anywhere).map(bytes).sum();

@@ -16,7 +16,7 @@ use tribunal_scenario::{Guarantee, Plan};
 use tribunal_stream_model::{Cause, Difference, Kind};
 
 use super::{Allowance, Case, Checker, Finding, FinishedRun, Violation};
-use crate::evidence::view::{ClusterView, Happening};
+use crate::evidence::view::{ClusterEvent, ClusterView};
 
 /// A result or a store of an application is not as it should be.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,8 +72,8 @@ impl<C: Checker> Checker for WithStreams<C> {
         self.0.guarantee()
     }
 
-    fn on_happening(&mut self, view: &ClusterView, happening: &Happening) {
-        self.0.on_happening(view, happening);
+    fn on_happening(&mut self, view: &ClusterView, cluster_event: &ClusterEvent) {
+        self.0.on_happening(view, cluster_event);
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {

@@ -6,7 +6,7 @@ use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
 use crate::evidence::history::{Send, TransactionEnd};
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 use tribunal_engine::event::Event;
 
 /// Whether compaction may have removed a record at a time, because its key had been written again, its transaction was aborted, or
@@ -60,9 +60,9 @@ fn later_of_its_key<'a>(
 
 /// How far compaction had come on any replica at a time.
 fn compacted_before(run: &FinishedRun<'_>, partition: &TopicPartition, at: Instant) -> Offset {
-    let earlier = run.happenings_of(partition).iter().take_while(|happening| happening.at <= at);
-    let ends = earlier.filter_map(|happening| match happening.what {
-        What::Event(Event::Compacted { to, .. }) => Some(to),
+    let earlier = run.happenings_of(partition).iter().take_while(|cluster_event| cluster_event.at <= at);
+    let ends = earlier.filter_map(|cluster_event| match cluster_event.what {
+        ClusterEventKind::Event(Event::Compacted { to, .. }) => Some(to),
         _ => None,
     });
     ends.max().unwrap_or(Offset::ZERO)

@@ -11,26 +11,26 @@ use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
 use crate::evidence::history::Send;
-use crate::evidence::view::{Happening, What, partition_of};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, partition_of};
 
 /// The happenings of a run, by partition.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ByPartition<'a> {
-    own: BTreeMap<&'a TopicPartition, Vec<&'a Happening>>,
-    markers: BTreeMap<&'a TopicPartition, Vec<&'a Happening>>,
+    own: BTreeMap<&'a TopicPartition, Vec<&'a ClusterEvent>>,
+    markers: BTreeMap<&'a TopicPartition, Vec<&'a ClusterEvent>>,
 }
 
 impl<'a> ByPartition<'a> {
-    fn of(happenings: &'a [Happening]) -> ByPartition<'a> {
+    fn of(cluster_events: &'a [ClusterEvent]) -> ByPartition<'a> {
         let mut all = ByPartition::default();
-        for happening in happenings {
-            match &happening.what {
-                What::Event(Event::TransactionEnded { partition, .. }) => {
-                    all.markers.entry(partition).or_default().push(happening);
+        for cluster_event in cluster_events {
+            match &cluster_event.what {
+                ClusterEventKind::Event(Event::TransactionEnded { partition, .. }) => {
+                    all.markers.entry(partition).or_default().push(cluster_event);
                 }
-                What::Event(Event::Deduplicated { .. }) => {}
-                What::Event(event) if let Some(partition) = partition_of(event) => {
-                    all.own.entry(partition).or_default().push(happening);
+                ClusterEventKind::Event(Event::Deduplicated { .. }) => {}
+                ClusterEventKind::Event(event) if let Some(partition) = partition_of(event) => {
+                    all.own.entry(partition).or_default().push(cluster_event);
                 }
                 _ => {}
             }
@@ -105,7 +105,7 @@ impl<'a> FinishedRun<'a> {
     }
 
     /// What happened to a partition, in order. Without markers and recognized retries: there may be one for each record.
-    pub(in crate::checker) fn happenings_of(&self, partition: &TopicPartition) -> &[&'a Happening] {
+    pub(in crate::checker) fn happenings_of(&self, partition: &TopicPartition) -> &[&'a ClusterEvent] {
         self.by_partition().own.get(partition).map_or(&[], Vec::as_slice)
     }
 
@@ -114,18 +114,18 @@ impl<'a> FinishedRun<'a> {
         &self,
         partition: &TopicPartition,
         since: Instant,
-    ) -> &[&'a Happening] {
+    ) -> &[&'a ClusterEvent] {
         let all = self.by_partition().markers.get(partition).map_or(&[][..], Vec::as_slice);
         &all[all.partition_point(|it| it.at < since)..]
     }
 
     fn by_partition(&self) -> &ByPartition<'a> {
-        self.known.trails.happenings.get_or_init(|| ByPartition::of(&self.view.happenings))
+        self.known.trails.cluster_events.get_or_init(|| ByPartition::of(&self.view.cluster_events))
     }
 
     /// Whether a partition of the scenario has had an election since a time.
     pub(super) fn had_election_since(&self, name: &TopicPartition, at: Instant) -> bool {
         let mut later = self.happenings_of(name).iter().rev().take_while(|it| at < it.at);
-        later.any(|it| matches!(it.what, What::Event(Event::LeaderElected { .. })))
+        later.any(|it| matches!(it.what, ClusterEventKind::Event(Event::LeaderElected { .. })))
     }
 }

@@ -10,7 +10,7 @@ use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
 use crate::evidence::history::{RecordId, Transaction, TransactionEnd};
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 
 /// The markers that no leader has given up, by producer and offset.
 pub(super) type Markers<'a> = BTreeMap<&'a TopicPartition, BTreeMap<(ProducerId, Offset), Marker>>;
@@ -93,7 +93,7 @@ impl FinishedRun<'_> {
     ) -> Option<bool> {
         let then = self.markers_since(wanted, one.began).iter().filter(|it| it.at <= until);
         let ends = then.filter_map(|it| match &it.what {
-            What::Event(Event::TransactionEnded { producer, committed, at, .. })
+            ClusterEventKind::Event(Event::TransactionEnded { producer, committed, at, .. })
                 if *producer == one.owner.0 && *at > offset =>
             {
                 Some((*at, *committed))
@@ -126,9 +126,14 @@ impl FinishedRun<'_> {
     ) -> Option<&BTreeMap<(ProducerId, Offset), Marker>> {
         let all = self.known.trails.markers.get_or_init(|| {
             let mut all = Markers::new();
-            for it in &self.view.happenings {
-                if let What::Event(Event::TransactionEnded { partition, producer, committed, at, .. }) =
-                    &it.what
+            for it in &self.view.cluster_events {
+                if let ClusterEventKind::Event(Event::TransactionEnded {
+                    partition,
+                    producer,
+                    committed,
+                    at,
+                    ..
+                }) = &it.what
                     && let Some((state, broker)) = self.partition(partition).zip(it.node)
                     && let Some(written) = state.held(broker, *at, it.at)
                     && self.left_behind(partition, *at, written.batch.epoch).is_none()
@@ -148,7 +153,7 @@ impl FinishedRun<'_> {
         // Where each transaction has an epoch, a marker with this one ends the transaction before.
         let is_each = self.plan.protocol.transactions == TransactionProtocol::EpochEach;
         let first = self.markers_since(partition, one.began).iter().find_map(|it| match it.what {
-            What::Event(Event::TransactionEnded { producer, epoch, committed, .. })
+            ClusterEventKind::Event(Event::TransactionEnded { producer, epoch, committed, .. })
                 if producer == owner && (own < epoch || own == epoch && !is_each) =>
             {
                 Some(own < epoch && !committed)

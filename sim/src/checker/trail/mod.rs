@@ -35,7 +35,7 @@ pub(super) struct Trails<'a> {
     transactions: OnceCell<BTreeMap<RecordId, usize>>,
     /// What members have made of each record.
     results: OnceCell<BTreeMap<(&'a TopicPartition, Offset), Vec<RecordId>>>,
-    happenings: OnceCell<index::ByPartition<'a>>,
+    cluster_events: OnceCell<index::ByPartition<'a>>,
     sends: OnceCell<index::Sends<'a>>,
     /// The sends with a key, by that key.
     keyed: OnceCell<BTreeMap<u64, Vec<&'a Send>>>,

@@ -11,7 +11,7 @@ use tribunal_engine::time::Instant;
 use super::super::FinishedRun;
 use super::compaction::was_cleaned_up;
 use crate::evidence::history::{Progress, RecordId, Send};
-use crate::evidence::view::{What, holds};
+use crate::evidence::view::{ClusterEventKind, holds};
 
 /// By partition, and there sorted by record.
 pub(super) type Removed<'a> = BTreeMap<&'a TopicPartition, Vec<(RecordId, Offset)>>;
@@ -113,9 +113,9 @@ impl FinishedRun<'_> {
         // A broker that crashed in a compaction ends it when it starts, and tells nothing of that. Readers meet it once it leads.
         let mut recovered = BTreeMap::new();
         Progress::of(self.happenings_of(partition).iter().filter_map(|it| match it.what {
-            What::Event(Event::Compacted { to, .. }) => Some((it.at, to)),
-            What::Event(Event::BecameLeader { .. }) => Some((it.at, recovered.remove(&it.node)?)),
-            What::Event(Event::Recovered { end, .. }) => {
+            ClusterEventKind::Event(Event::Compacted { to, .. }) => Some((it.at, to)),
+            ClusterEventKind::Event(Event::BecameLeader { .. }) => Some((it.at, recovered.remove(&it.node)?)),
+            ClusterEventKind::Event(Event::Recovered { end, .. }) => {
                 recovered.insert(it.node, end);
                 None
             }

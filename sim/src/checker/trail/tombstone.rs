@@ -12,7 +12,7 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::super::FinishedRun;
 use crate::evidence::history::{RecordId, Send, SendOutcome};
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 
 /// Brokers count in whole milliseconds.
 const TICK: Duration = Duration::from_millis(1);
@@ -37,9 +37,9 @@ impl FinishedRun<'_> {
         let all = self.happenings_of(partition);
         let earlier = all[..all.partition_point(|it| it.at <= at)].iter().rev();
         earlier.take_while(|it| written <= it.at && it.at.since(written) >= kept).any(|it| match it.what {
-            What::Event(Event::Compacted { to, .. }) => offset < to,
+            ClusterEventKind::Event(Event::Compacted { to, .. }) => offset < to,
             // A broker that crashed in a compaction completes it when it starts, and reports nothing of that.
-            What::Event(Event::Recovered { end, .. }) => offset < end,
+            ClusterEventKind::Event(Event::Recovered { end, .. }) => offset < end,
             _ => false,
         })
     }

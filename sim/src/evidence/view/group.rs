@@ -145,7 +145,7 @@ pub struct Expiration {
 
 /// A partition of `__consumer_offsets` got a leader that was neither in sync nor eligible: commits may be gone.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Gamble {
+pub struct UncleanOffsetsElection {
     /// When.
     pub at: Instant,
     /// The partition.
@@ -156,13 +156,13 @@ pub struct Gamble {
     pub why: ElectionReason,
 }
 
-impl Gamble {
+impl UncleanOffsetsElection {
     /// The one that an event tells of.
-    pub(super) fn of(at: Instant, event: &Event) -> Option<Gamble> {
+    pub(super) fn of(at: Instant, event: &Event) -> Option<UncleanOffsetsElection> {
         let Event::LeaderElected { partition, leader, reason: why, .. } = event else { return None };
-        let gamble = matches!(why, ElectionReason::Unclean | ElectionReason::LastKnownLeader);
-        let leader = leader.filter(|_| gamble)?;
-        Some(Gamble { at, partition: partition.clone(), leader, why: *why })
+        let election = matches!(why, ElectionReason::Unclean | ElectionReason::LastKnownLeader);
+        let leader = leader.filter(|_| election)?;
+        Some(UncleanOffsetsElection { at, partition: partition.clone(), leader, why: *why })
     }
 }
 

@@ -1,6 +1,6 @@
 //! The cluster as seen from outside: what its machines said, added up.
 //!
-//! Every event of every machine, and everything done to a process, is a [`Happening`]. The view keeps the state
+//! Every event of every machine, and everything done to a process, is a [`ClusterEvent`]. The view keeps the state
 //! they add up to (who leads, which ISR the controller committed, what each replica's log holds) and the list of
 //! happenings a person may ask about. Checkers get each happening with the view as it is after it. Nothing here
 //! reaches into a machine.
@@ -10,8 +10,8 @@
 
 mod altered;
 mod change;
+mod cluster_event;
 mod group;
-mod happening;
 mod partition;
 mod replica;
 mod take;
@@ -19,8 +19,10 @@ mod take;
 use std::collections::BTreeMap;
 
 pub use change::{Acknowledgement, Append, Cut, Deletion, HighWatermarkMove, LOST_AT_RESTART, MissingStart};
-pub use group::{AcceptedCommit, Arrival, Assigned, Departure, Expiration, Gamble, GroupView, Rebalance};
-pub use happening::{Happening, Phase, What, is_internal, partition_of};
+pub use cluster_event::{ClusterEvent, ClusterEventKind, Phase, is_internal, partition_of};
+pub use group::{
+    AcceptedCommit, Arrival, Assigned, Departure, Expiration, GroupView, Rebalance, UncleanOffsetsElection,
+};
 pub use partition::{Committed, PartitionView};
 pub use replica::ReplicaView;
 pub(crate) use replica::holds;
@@ -56,7 +58,7 @@ pub struct Leaderless {
 
 /// A bit turned over on the disk of a node. No machine is told of that.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Rot {
+pub struct BitFlip {
     /// When.
     pub at: Instant,
     /// On whose disk.
@@ -65,7 +67,7 @@ pub struct Rot {
     pub file: FileName,
 }
 
-impl Rot {
+impl BitFlip {
     /// Whether it struck the records of this log, on any broker.
     pub(crate) fn is_in_records(&self, log: &TopicPartition) -> bool {
         self.file.name.contains(".log") && self.file.directory == directory_of(log)
@@ -90,11 +92,11 @@ pub struct ClusterView {
     /// When partitions of the brokers' own topics had no leader, by start.
     pub leaderless: Vec<Leaderless>,
     /// When one of those partitions got a leader that may lack what was committed, by time.
-    pub internal_gambles: Vec<Gamble>,
+    pub internal_gambles: Vec<UncleanOffsetsElection>,
     /// Every change of their leaders, ISRs and eligible leaders, damage, what replicas had when they came back, and what
     /// deposed leaders went on writing, in order. Of `__transaction_state` also where its leaders began, and how far they
     /// committed.
-    pub internal_moves: Vec<Happening>,
+    pub internal_moves: Vec<ClusterEvent>,
     /// The voters of the metadata quorum.
     pub voters: BTreeMap<NodeId, VoterView>,
     /// The consumer groups, by id.
@@ -103,9 +105,9 @@ pub struct ClusterView {
     pub coordinator_moves: Vec<Instant>,
     /// What a person may ask about, in order: everything but appends, acknowledgements, high watermarks and commits of
     /// metadata and of offsets.
-    pub happenings: Vec<Happening>,
+    pub cluster_events: Vec<ClusterEvent>,
     /// Where bits rotted, by time.
-    pub rot: Vec<Rot>,
+    pub rot: Vec<BitFlip>,
     /// Whom faults hit and when, beyond their records.
     pub hits: super::fault::Hits,
 }
@@ -127,15 +129,18 @@ impl ClusterView {
     /// How often a broker was unfenced; at boot, the number of brokers that are ready.
     #[must_use]
     pub fn unfenced(&self) -> usize {
-        let unfenced = |what: &What| matches!(what, What::Event(Event::BrokerUnfenced { .. }));
-        self.happenings.iter().filter(|happening| unfenced(&happening.what)).count()
+        let unfenced =
+            |what: &ClusterEventKind| matches!(what, ClusterEventKind::Event(Event::BrokerUnfenced { .. }));
+        self.cluster_events.iter().filter(|cluster_event| unfenced(&cluster_event.what)).count()
     }
 
     /// How often a controller or a broker took a snapshot of the metadata in place of the metadata log.
     #[must_use]
     pub fn snapshots_loaded(&self) -> usize {
-        let loaded = |what: &What| matches!(what, What::Event(Event::MetadataSnapshotLoaded { .. }));
-        self.happenings.iter().filter(|happening| loaded(&happening.what)).count()
+        let loaded = |what: &ClusterEventKind| {
+            matches!(what, ClusterEventKind::Event(Event::MetadataSnapshotLoaded { .. }))
+        };
+        self.cluster_events.iter().filter(|cluster_event| loaded(&cluster_event.what)).count()
     }
 
     /// The group of a table of the scenario.
@@ -153,9 +158,9 @@ impl ClusterView {
 
     /// When a phase of the run began.
     pub(crate) fn began(&self, phase: Phase) -> Option<Instant> {
-        let is_it = |it: &&Happening| it.what == What::Phase(phase);
+        let is_it = |it: &&ClusterEvent| it.what == ClusterEventKind::Phase(phase);
         // The search ends soon from the end that is nearer.
-        let mut all = self.happenings.iter();
+        let mut all = self.cluster_events.iter();
         if matches!(phase, Phase::Boot | Phase::Load) { all.find(is_it) } else { all.rfind(is_it) }
             .map(|it| it.at)
     }

@@ -9,9 +9,9 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::{
-    Acknowledgement, Append, ClusterView, Committed, Cut, Deletion, Gamble, GroupView, Happening,
-    HighWatermarkMove, LOST_AT_RESTART, Leaderless, MissingStart, PartitionView, ReplicaView, VoterView,
-    What, group, is_internal, partition_of,
+    Acknowledgement, Append, ClusterEvent, ClusterEventKind, ClusterView, Committed, Cut, Deletion,
+    GroupView, HighWatermarkMove, LOST_AT_RESTART, Leaderless, MissingStart, PartitionView, ReplicaView,
+    UncleanOffsetsElection, VoterView, group, is_internal, partition_of,
 };
 
 impl ClusterView {
@@ -25,20 +25,23 @@ impl ClusterView {
     }
 
     /// Takes one happening.
-    pub fn take(&mut self, happening: &Happening) {
-        if let What::Event(event) = &happening.what {
+    pub fn take(&mut self, cluster_event: &ClusterEvent) {
+        if let ClusterEventKind::Event(event) = &cluster_event.what {
             if is_internal(event) {
-                self.take_internal(happening.at, event);
+                self.take_internal(cluster_event.at, event);
                 if let Event::Appended { partition, as_leader: true, .. } = event
-                    && self.internal_leaders.get(partition).is_some_and(|leader| *leader != happening.node)
+                    && self
+                        .internal_leaders
+                        .get(partition)
+                        .is_some_and(|leader| *leader != cluster_event.node)
                 {
-                    self.internal_moves.push(happening.clone());
+                    self.internal_moves.push(cluster_event.clone());
                 }
                 if let Event::BecameLeader { partition, .. } | Event::HighWatermark { partition, .. } = event
                     && partition.topic.as_str() == TopicName::TRANSACTION_STATE
-                    && self.internal_leaders.get(partition) == Some(&happening.node)
+                    && self.internal_leaders.get(partition) == Some(&cluster_event.node)
                 {
-                    self.internal_moves.push(happening.clone());
+                    self.internal_moves.push(cluster_event.clone());
                 }
                 if matches!(
                     event,
@@ -52,11 +55,11 @@ impl ClusterView {
                         | Event::ReplicaSetAside { .. }
                         | Event::LogShrank { .. }
                 ) {
-                    self.internal_moves.push(happening.clone());
+                    self.internal_moves.push(cluster_event.clone());
                 }
                 return;
             }
-            self.take_event(happening.at, happening.node, event);
+            self.take_event(cluster_event.at, cluster_event.node, event);
             let frequent = matches!(
                 event,
                 Event::Appended { .. }
@@ -70,9 +73,9 @@ impl ClusterView {
                 return;
             }
         } else {
-            self.take_process(happening);
+            self.take_process(cluster_event);
         }
-        self.happenings.push(happening.clone());
+        self.cluster_events.push(cluster_event.clone());
     }
 
     fn take_internal(&mut self, at: Instant, event: &Event) {
@@ -90,35 +93,37 @@ impl ClusterView {
                 }
             }
         }
-        self.internal_gambles.extend(Gamble::of(at, event));
+        self.internal_gambles.extend(UncleanOffsetsElection::of(at, event));
     }
 
-    fn take_process(&mut self, happening: &Happening) {
-        let Some(node) = happening.node else { return };
+    fn take_process(&mut self, cluster_event: &ClusterEvent) {
+        let Some(node) = cluster_event.node else { return };
         if let Some(voter) = self.voters.get_mut(&node) {
-            match happening.what {
-                What::Crashed | What::PowerLost => voter.up = false,
-                What::Started => *voter = VoterView { role: QuorumRole::Unattached, up: true, ..*voter },
+            match cluster_event.what {
+                ClusterEventKind::Crashed | ClusterEventKind::PowerLost => voter.up = false,
+                ClusterEventKind::Started => {
+                    *voter = VoterView { role: QuorumRole::Unattached, up: true, ..*voter }
+                }
                 _ => {}
             }
         }
         for partition in self.partitions.values_mut() {
             let Some(replica) = partition.replicas.get_mut(&node) else { continue };
-            match happening.what {
-                What::Crashed | What::Stopped | What::PowerLost => {
+            match cluster_event.what {
+                ClusterEventKind::Crashed | ClusterEventKind::Stopped | ClusterEventKind::PowerLost => {
                     replica.up = false;
                     replica.leads = None;
                     // It is not kept on disk.
                     replica.high_watermark = Offset::ZERO;
                 }
-                What::Started => replica.up = true,
-                What::Event(_)
-                | What::DiskFailed
-                | What::Paused
-                | What::Resumed
-                | What::FaultBegan { .. }
-                | What::FaultEnded { .. }
-                | What::Phase(_) => {}
+                ClusterEventKind::Started => replica.up = true,
+                ClusterEventKind::Event(_)
+                | ClusterEventKind::DiskFailed
+                | ClusterEventKind::Paused
+                | ClusterEventKind::Resumed
+                | ClusterEventKind::FaultBegan { .. }
+                | ClusterEventKind::FaultEnded { .. }
+                | ClusterEventKind::Phase(_) => {}
             }
         }
     }

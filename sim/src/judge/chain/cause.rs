@@ -57,7 +57,7 @@ impl Cause {
 
 /// What struck the broker that acknowledged.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Strike {
+pub enum BrokerFailure {
     /// Its process died.
     Crashed,
     /// Its process stopped in good order.
@@ -72,15 +72,15 @@ pub enum Strike {
     None,
 }
 
-impl Strike {
+impl BrokerFailure {
     pub(super) fn words(self) -> &'static str {
         match self {
-            Strike::Crashed => "leader crashed",
-            Strike::Stopped => "leader shut down gracefully",
-            Strike::PowerLost => "leader lost power",
-            Strike::Paused => "leader paused",
-            Strike::OtherFault => "network or other fault",
-            Strike::None => "no fault on the leader",
+            BrokerFailure::Crashed => "leader crashed",
+            BrokerFailure::Stopped => "leader shut down gracefully",
+            BrokerFailure::PowerLost => "leader lost power",
+            BrokerFailure::Paused => "leader paused",
+            BrokerFailure::OtherFault => "network or other fault",
+            BrokerFailure::None => "no fault on the leader",
         }
     }
 }

@@ -14,7 +14,7 @@ use super::steps::verb;
 use super::trace::{Trace, log_at};
 use crate::checker::no_acked_record_lost::Lost;
 use crate::evidence::history::RecordId;
-use crate::evidence::view::{PartitionView, What};
+use crate::evidence::view::{ClusterEventKind, PartitionView};
 use crate::run::RunOutcome;
 
 /// Columns shown before the first difference.
@@ -189,13 +189,19 @@ fn role(
 ) -> (&'static str, Option<Instant>) {
     let mut role = "follower";
     let mut since = None;
-    let past = run.view.happenings.iter().take_while(|happening| happening.at <= at);
-    for happening in past.filter(|happening| happening.node == Some(broker)) {
-        match &happening.what {
-            What::Event(Event::BecameLeader { partition, .. }) if partition == wanted => role = "leader",
-            What::Event(Event::BecameFollower { partition, .. }) if partition == wanted => role = "follower",
-            What::Crashed | What::Stopped | What::PowerLost => role = "down",
-            What::Started => (role, since) = ("follower", Some(happening.at)),
+    let past = run.view.cluster_events.iter().take_while(|cluster_event| cluster_event.at <= at);
+    for cluster_event in past.filter(|cluster_event| cluster_event.node == Some(broker)) {
+        match &cluster_event.what {
+            ClusterEventKind::Event(Event::BecameLeader { partition, .. }) if partition == wanted => {
+                role = "leader"
+            }
+            ClusterEventKind::Event(Event::BecameFollower { partition, .. }) if partition == wanted => {
+                role = "follower"
+            }
+            ClusterEventKind::Crashed | ClusterEventKind::Stopped | ClusterEventKind::PowerLost => {
+                role = "down"
+            }
+            ClusterEventKind::Started => (role, since) = ("follower", Some(cluster_event.at)),
             _ => {}
         }
     }

@@ -11,7 +11,7 @@ mod steps;
 mod tests;
 mod trace;
 
-pub use cause::{Cause, Removal, Strike};
+pub use cause::{BrokerFailure, Cause, Removal};
 pub use grid::{GridCell, GridMoment, GridRow, OffsetGrid};
 pub use steps::ChainStep;
 use trace::Trace;
@@ -70,7 +70,7 @@ pub struct LossChain {
     /// The course of events as a class.
     pub cause: Cause,
     /// What struck the broker that had acknowledged.
-    pub strike: Strike,
+    pub failure: BrokerFailure,
     /// What removed the last copies.
     pub removal: Removal,
 }
@@ -112,7 +112,7 @@ fn chain(
         steps: steps::steps(run, lost, trace),
         rule: cause::rule(plan, lost, trace, cause, excuse),
         cause,
-        strike: trace.strike(),
+        failure: trace.failure(),
         removal: trace.removal(),
     }
 }
@@ -121,7 +121,7 @@ fn chain(
 /// alone, leader crashed, truncated on return".
 #[must_use]
 pub fn signature(chain: &LossChain) -> String {
-    [chain.cause.words(), chain.strike.words(), chain.removal.words()]
+    [chain.cause.words(), chain.failure.words(), chain.removal.words()]
         .into_iter()
         .filter(|words| !words.is_empty())
         .collect::<Vec<&str>>()

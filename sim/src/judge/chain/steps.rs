@@ -9,7 +9,7 @@ use super::cause::brokers;
 use super::trace::{Election, Trace, start_of};
 use crate::checker::no_acked_record_lost::Lost;
 use crate::evidence::fault::{FaultRecord, listed};
-use crate::evidence::view::{Append, Cut, Deletion, Happening, LOST_AT_RESTART, Phase, What};
+use crate::evidence::view::{Append, ClusterEvent, ClusterEventKind, Cut, Deletion, LOST_AT_RESTART, Phase};
 use crate::run::RunOutcome;
 
 /// One step of a chain.
@@ -54,7 +54,7 @@ pub(super) fn steps(run: &RunOutcome, lost: &Lost<'_>, trace: &Trace<'_>) -> Vec
     // A fault that hit several hosts, or did more than stop a process, is told as a whole.
     let is_whole = |fault: &&FaultRecord| fault.targets.len() > 1 || trace.took_files;
     let whole = trace.blamed.filter(is_whole).and_then(|fault| start_of(run, fault));
-    steps.extend(whole.or(trace.fault).map(|happening| struck(happening, trace.blamed)));
+    steps.extend(whole.or(trace.fault).map(|cluster_event| struck(cluster_event, trace.blamed)));
     steps.extend(trace.election.map(|election| elected(&election, lost, trace)));
     steps.extend(trace.cuts.iter().map(|cut| removed(run, cut, trace)));
     steps.extend(trace.deletion.map(|deletion| deleted(deletion, lost)));
@@ -145,26 +145,26 @@ fn acked(lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep {
 }
 
 /// What a fault did, as a verb: `crashed`.
-pub(super) fn verb(what: &What) -> &'static str {
+pub(super) fn verb(what: &ClusterEventKind) -> &'static str {
     match what {
-        What::Crashed => "crashed",
-        What::Stopped => "stopped",
-        What::PowerLost => "lost power",
-        What::Paused => "was paused",
-        What::Event(_)
-        | What::Started
-        | What::DiskFailed
-        | What::Resumed
-        | What::FaultBegan { .. }
-        | What::FaultEnded { .. }
-        | What::Phase(_) => "was hit by a fault",
+        ClusterEventKind::Crashed => "crashed",
+        ClusterEventKind::Stopped => "stopped",
+        ClusterEventKind::PowerLost => "lost power",
+        ClusterEventKind::Paused => "was paused",
+        ClusterEventKind::Event(_)
+        | ClusterEventKind::Started
+        | ClusterEventKind::DiskFailed
+        | ClusterEventKind::Resumed
+        | ClusterEventKind::FaultBegan { .. }
+        | ClusterEventKind::FaultEnded { .. }
+        | ClusterEventKind::Phase(_) => "was hit by a fault",
     }
 }
 
-fn struck(happening: &Happening, blamed: Option<&FaultRecord>) -> ChainStep {
+fn struck(cluster_event: &ClusterEvent, blamed: Option<&FaultRecord>) -> ChainStep {
     let by = blamed.map_or_else(String::new, |fault| format!(" (fault {})", fault.label()));
-    let (from, label, text) = match (&happening.what, happening.node) {
-        (What::FaultBegan { fault, action, targets }, _) => (
+    let (from, label, text) = match (&cluster_event.what, cluster_event.node) {
+        (ClusterEventKind::FaultBegan { fault, action, targets }, _) => (
             format!("fault {fault}"),
             action.as_str(),
             format!("Fault {fault} ({action}) hits {}.", listed(targets.split(", "))),
@@ -172,7 +172,7 @@ fn struck(happening: &Happening, blamed: Option<&FaultRecord>) -> ChainStep {
         (what, Some(node)) => (broker(node), verb(what), format!("Broker {node} {}{by}.", verb(what))),
         (what, None) => ("fault".to_owned(), verb(what), "A fault occurs.".to_owned()),
     };
-    ChainStep::new(happening.at, StepKind::Fault, from, label, text)
+    ChainStep::new(cluster_event.at, StepKind::Fault, from, label, text)
 }
 
 fn elected(election: &Election, lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep {
@@ -205,10 +205,15 @@ fn removed(run: &RunOutcome, cut: &Cut, trace: &Trace<'_>) -> ChainStep {
     let records = if records == 1 { "1 record".to_owned() } else { format!("{records} records") };
     let (label, text) = if cut.why == LOST_AT_RESTART {
         let mut own =
-            run.view.happenings.iter().rev().filter(|it| it.node == Some(cut.broker) && it.at <= cut.at);
-        let stop = own.find(|it| matches!(it.what, What::PowerLost | What::Crashed | What::Stopped));
+            run.view.cluster_events.iter().rev().filter(|it| it.node == Some(cut.broker) && it.at <= cut.at);
+        let stop = own.find(|it| {
+            matches!(
+                it.what,
+                ClusterEventKind::PowerLost | ClusterEventKind::Crashed | ClusterEventKind::Stopped
+            )
+        });
         // Otherwise they may have been there, in files that were cut or deleted.
-        let how = match stop.is_some_and(|stop| matches!(stop.what, What::PowerLost)) {
+        let how = match stop.is_some_and(|stop| matches!(stop.what, ClusterEventKind::PowerLost)) {
             true => format!("{records} had not been flushed to disk"),
             false => format!("its disk is missing {records}"),
         };

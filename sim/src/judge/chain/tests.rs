@@ -11,7 +11,7 @@ use tribunal_scenario::Guarantee;
 
 use super::*;
 use crate::checker::sample::Sample;
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 use crate::judge::promise;
 
 fn losses(sample: &Sample) -> Losses {
@@ -56,7 +56,7 @@ fn acknowledged(acks: Acks, isr: &[i32], held_by: &[i32]) -> Sample {
 }
 
 fn returns(sample: &mut Sample, broker: i32, end: i64) {
-    sample.process(broker, What::Started);
+    sample.process(broker, ClusterEventKind::Started);
     let partition = sample.partition.clone();
     sample.event(broker, Event::Recovered { partition, end: Offset(end) });
 }
@@ -64,7 +64,7 @@ fn returns(sample: &mut Sample, broker: i32, end: i64) {
 /// The classic: acks=1, the leader dies, its successor has not got the record, the old leader follows it.
 fn leader_alone() -> Sample {
     let mut sample = acknowledged(Acks::Leader, &[1, 2, 3], &[1]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elect(2, 1, &[2, 3]);
     sample.append(2, 1, 1, 1, true);
     returns(&mut sample, 1, 2);
@@ -135,15 +135,15 @@ fn the_grid_shows_three_moments_around_the_divergence() {
 #[test]
 fn a_record_some_followers_had_is_no_loss_of_the_leader_alone() {
     let mut sample = acknowledged(Acks::Leader, &[1, 2, 3], &[1, 3]);
-    sample.process(1, What::Paused);
+    sample.process(1, ClusterEventKind::Paused);
     sample.elect(2, 1, &[2, 3]);
     sample.truncate(3, 1);
     sample.truncate(1, 1);
     sample.log_is(&[]);
     let chain = only(&sample);
     assert_eq!(
-        (chain.cause, chain.strike, chain.removal),
-        (Cause::NotOnTheNewLeader, Strike::Paused, Removal::Truncated)
+        (chain.cause, chain.failure, chain.removal),
+        (Cause::NotOnTheNewLeader, BrokerFailure::Paused, Removal::Truncated)
     );
     assert_eq!(chain.held_by, [1, 3].map(NodeId));
 }
@@ -151,7 +151,7 @@ fn a_record_some_followers_had_is_no_loss_of_the_leader_alone() {
 #[test]
 fn an_unclean_election_is_named() {
     let mut sample = acknowledged(Acks::All, &[1, 2], &[1, 2]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elects_uncleanly(3, 1);
     sample.log_is(&[]);
     let chain = only(&sample);
@@ -174,7 +174,7 @@ fn a_leader_that_lost_power_and_led_on_is_named() {
 #[test]
 fn an_acknowledgement_before_all_in_sync_replicas_had_it_is_named() {
     let mut sample = acknowledged(Acks::All, &[1, 2, 3], &[1, 2]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elect(3, 1, &[3]);
     sample.log_is(&[]);
     let chain = only(&sample);
@@ -186,7 +186,7 @@ fn an_acknowledgement_before_all_in_sync_replicas_had_it_is_named() {
 fn a_cut_by_the_replica_that_then_led_is_named() {
     let mut sample = acknowledged(Acks::All, &[1, 2], &[1, 2]);
     sample.truncate(2, 1);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elect(2, 1, &[2]);
     sample.log_is(&[]);
     assert_eq!(only(&sample).cause, Cause::CutBeforeElection);
@@ -195,9 +195,9 @@ fn a_cut_by_the_replica_that_then_led_is_named() {
 #[test]
 fn a_leader_with_the_record_is_passed_over() {
     let mut sample = acknowledged(Acks::Leader, &[1, 2, 3], &[1, 2]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elect(2, 1, &[2, 3]);
-    sample.process(2, What::Crashed);
+    sample.process(2, ClusterEventKind::Crashed);
     sample.elect(3, 2, &[3]);
     sample.log_is(&[]);
     let chain = only(&sample);
@@ -209,14 +209,14 @@ fn a_leader_with_the_record_is_passed_over() {
 fn a_record_sent_with_acks_0_into_the_void_has_a_chain_without_an_offset() {
     let mut sample = Sample::new();
     sample.elect(1, 0, &[1, 2]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     let producer = sample.producer(Acks::None);
     sample.acked_without_offset(producer);
     sample.log_is(&[]);
     let losses = losses(&sample);
     let chain = &losses.chains[0];
     assert_eq!((chain.offset, chain.acked_by, chain.cause), (None, None, Cause::NeverAppended));
-    assert_eq!(chain.strike, Strike::Crashed);
+    assert_eq!(chain.failure, BrokerFailure::Crashed);
     let sent = chain.steps.iter().find(|step| step.kind == StepKind::Message).expect("sent");
     assert_eq!((sent.to.as_deref(), sent.delivered), (Some("broker 1"), false));
     assert_eq!(losses.grid, None);
@@ -231,7 +231,7 @@ fn a_record_sent_with_acks_0_that_a_reader_saw_has_its_offset() {
     sample.append(1, 0, 0, 0, true);
     sample.acknowledge(1, 0, 0, Acks::None, &[1, 2]);
     sample.reader("audit", &[(0, 0, 0)]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elect(2, 1, &[2]);
     sample.log_is(&[]);
     let chain = only(&sample);
@@ -241,14 +241,14 @@ fn a_record_sent_with_acks_0_that_a_reader_saw_has_its_offset() {
 #[test]
 fn a_record_that_retention_deleted_has_no_fault_in_its_story() {
     let mut sample = acknowledged(Acks::All, &[1, 2, 3], &[1, 2, 3]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elect(2, 1, &[2, 3]);
     let partition = sample.partition.clone();
     sample.event(2, Event::LogStart { partition, log_start: Offset(2) });
     sample.log_is(&[]);
     let losses = losses(&sample);
     let chain = &losses.chains[0];
-    assert_eq!((chain.cause, chain.strike), (Cause::Deleted, Strike::None));
+    assert_eq!((chain.cause, chain.failure), (Cause::Deleted, BrokerFailure::None));
     assert_eq!(chain.steps.iter().filter(|step| step.label == "deletes").count(), 1);
     assert!(!kinds(chain).contains(&StepKind::Election), "{:?}", kinds(chain));
 }
@@ -270,7 +270,7 @@ fn a_record_sent_with_acks_0_is_found_by_the_checksum_of_its_batch() {
     let (base, last, epoch, acks) = (batch.base, batch.last, batch.epoch, Acks::None);
     let isr = vec![NodeId(1), NodeId(2)];
     sample.event(1, Event::Acknowledged { partition, base, last, epoch, acks, isr });
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elect(2, 1, &[2]);
     sample.log_is(&[]);
     let losses = losses(&sample);
@@ -284,12 +284,12 @@ fn a_record_sent_with_acks_0_is_found_by_the_checksum_of_its_batch() {
 #[test]
 fn a_fault_of_the_network_that_names_the_leader_is_found() {
     let mut sample = Sample::new();
-    let began = What::FaultBegan {
+    let began = ClusterEventKind::FaultBegan {
         fault: "cut".to_owned(),
         action: "partition".to_owned(),
         targets: "broker 1 | broker 2, broker 3".to_owned(),
     };
-    sample.view.take(&crate::evidence::view::Happening { at: Instant::START, node: None, what: began });
+    sample.view.take(&crate::evidence::view::ClusterEvent { at: Instant::START, node: None, what: began });
     sample.elect(1, 0, &[1, 2, 3]);
     sample.append(1, 0, 0, 0, true);
     sample.acknowledge(1, 0, 0, Acks::Leader, &[1, 2, 3]);
@@ -297,21 +297,25 @@ fn a_fault_of_the_network_that_names_the_leader_is_found() {
     sample.acked(producer, 0);
     sample.elect(2, 1, &[2, 3]);
     sample.log_is(&[]);
-    assert_eq!(only(&sample).strike, Strike::OtherFault);
+    assert_eq!(only(&sample).failure, BrokerFailure::OtherFault);
 }
 
 #[test]
 fn a_fault_that_was_over_before_the_acknowledgement_is_not_blamed() {
     let mut sample = acknowledged(Acks::Leader, &[1, 2, 3], &[1]);
-    let began = What::FaultBegan { fault: "slow".to_owned(), action: String::new(), targets: String::new() };
-    let ended = What::FaultEnded { fault: "slow".to_owned() };
+    let began = ClusterEventKind::FaultBegan {
+        fault: "slow".to_owned(),
+        action: String::new(),
+        targets: String::new(),
+    };
+    let ended = ClusterEventKind::FaultEnded { fault: "slow".to_owned() };
     for what in [ended, began] {
-        let happening = crate::evidence::view::Happening { at: Instant::START, node: None, what };
-        sample.view.happenings.insert(0, happening);
+        let cluster_event = crate::evidence::view::ClusterEvent { at: Instant::START, node: None, what };
+        sample.view.cluster_events.insert(0, cluster_event);
     }
     sample.elect(2, 1, &[2, 3]);
     sample.log_is(&[]);
-    assert_eq!(only(&sample).strike, Strike::None);
+    assert_eq!(only(&sample).failure, BrokerFailure::None);
 }
 
 #[test]

@@ -13,12 +13,12 @@ use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
 use tribunal_scenario::disk_fault::DiskFaultKind;
 
-use super::cause::{Removal, Strike};
+use super::cause::{BrokerFailure, Removal};
 use crate::checker::no_acked_record_lost::Lost;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId, Send, key_bytes};
 use crate::evidence::view::{
-    Acknowledgement, Append, Cut, Deletion, Happening, LOST_AT_RESTART, PartitionView, What,
+    Acknowledgement, Append, ClusterEvent, ClusterEventKind, Cut, Deletion, LOST_AT_RESTART, PartitionView,
 };
 use crate::ledger::{Entry, IN_TRANSIT, Place, Takeover};
 use crate::run::RunOutcome;
@@ -54,7 +54,7 @@ pub(super) struct Trace<'a> {
     /// The broker that led when it was sent: the one that wrote it first, if one did.
     pub(super) leader: Option<NodeId>,
     /// What struck that broker.
-    pub(super) fault: Option<&'a Happening>,
+    pub(super) fault: Option<&'a ClusterEvent>,
     /// The fault of the scenario that the ledger has for the loss.
     pub(super) blamed: Option<&'a FaultRecord>,
     /// That fault removed or corrupted files.
@@ -144,11 +144,11 @@ impl<'a> Trace<'a> {
             leader,
             fault,
             blamed,
-            took_files: blamed.and_then(|fault| fault.planned(plan)).is_some_and(|(_, strike)| match &strike
-                .action
-            {
-                Action::Disk(disk) => matches!(disk.kind, DiskFaultKind::Corrupt { .. }),
-                action => matches!(action, Action::LoseFiles(_)),
+            took_files: blamed.and_then(|fault| fault.planned(plan)).is_some_and(|(_, injection)| {
+                match &injection.action {
+                    Action::Disk(disk) => matches!(disk.kind, DiskFaultKind::Corrupt { .. }),
+                    action => matches!(action, Action::LoseFiles(_)),
+                }
             }),
             election,
             cuts,
@@ -157,22 +157,22 @@ impl<'a> Trace<'a> {
     }
 
     /// What struck the leader, as a class.
-    pub(super) fn strike(&self) -> Strike {
+    pub(super) fn failure(&self) -> BrokerFailure {
         match self.fault.map(|fault| &fault.what) {
-            Some(What::Crashed) => Strike::Crashed,
-            Some(What::Stopped) => Strike::Stopped,
-            Some(What::PowerLost) => Strike::PowerLost,
-            Some(What::Paused) => Strike::Paused,
-            Some(What::FaultBegan { .. }) => Strike::OtherFault,
+            Some(ClusterEventKind::Crashed) => BrokerFailure::Crashed,
+            Some(ClusterEventKind::Stopped) => BrokerFailure::Stopped,
+            Some(ClusterEventKind::PowerLost) => BrokerFailure::PowerLost,
+            Some(ClusterEventKind::Paused) => BrokerFailure::Paused,
+            Some(ClusterEventKind::FaultBegan { .. }) => BrokerFailure::OtherFault,
             Some(
-                What::Event(_)
-                | What::Started
-                | What::DiskFailed
-                | What::Resumed
-                | What::FaultEnded { .. }
-                | What::Phase(_),
+                ClusterEventKind::Event(_)
+                | ClusterEventKind::Started
+                | ClusterEventKind::DiskFailed
+                | ClusterEventKind::Resumed
+                | ClusterEventKind::FaultEnded { .. }
+                | ClusterEventKind::Phase(_),
             )
-            | None => Strike::None,
+            | None => BrokerFailure::None,
         }
     }
 
@@ -291,9 +291,11 @@ fn checksum(history: &History, records: &[&Send], compression: Compression) -> O
 }
 
 fn led_at(run: &RunOutcome, wanted: &TopicPartition, at: Instant) -> Option<NodeId> {
-    let until = run.view.happenings.iter().take_while(|happening| happening.at <= at);
-    let leaders = until.filter_map(|happening| match &happening.what {
-        What::Event(Event::LeaderElected { partition, leader: Some(leader), .. }) if partition == wanted => {
+    let until = run.view.cluster_events.iter().take_while(|cluster_event| cluster_event.at <= at);
+    let leaders = until.filter_map(|cluster_event| match &cluster_event.what {
+        ClusterEventKind::Event(Event::LeaderElected { partition, leader: Some(leader), .. })
+            if partition == wanted =>
+        {
             Some(*leader)
         }
         _ => None,
@@ -305,10 +307,9 @@ fn led_at(run: &RunOutcome, wanted: &TopicPartition, at: Instant) -> Option<Node
 fn election(run: &RunOutcome, wanted: &TopicPartition, entry: &Entry) -> Option<Election> {
     let Takeover { leader, epoch, end } = entry.takeover?;
     let told = |is_it: &dyn Fn(&Event) -> bool| {
-        run.view
-            .happenings
-            .iter()
-            .find(|happening| matches!(&happening.what, What::Event(event) if is_it(event)))
+        run.view.cluster_events.iter().find(
+            |cluster_event| matches!(&cluster_event.what, ClusterEventKind::Event(event) if is_it(event)),
+        )
     };
     let decided = told(
         &|event| matches!(event, Event::LeaderElected { partition, epoch: its, .. } if partition == wanted && *its == epoch),
@@ -316,28 +317,35 @@ fn election(run: &RunOutcome, wanted: &TopicPartition, entry: &Entry) -> Option<
     let began = told(
         &|event| matches!(event, Event::BecameLeader { partition, epoch: its, .. } if partition == wanted && *its == epoch),
     )?;
-    let What::Event(Event::LeaderElected { reason, .. }) = decided.what else { return None };
+    let ClusterEventKind::Event(Event::LeaderElected { reason, .. }) = decided.what else { return None };
     Some(Election { at: decided.at, effective: began.at, leader, epoch, reason, end })
 }
 
 /// What befell the process at which an entry began, or else the start of its fault.
-fn of_entry<'a>(run: &'a RunOutcome, entry: &Entry, blamed: &FaultRecord) -> Option<&'a Happening> {
+fn of_entry<'a>(run: &'a RunOutcome, entry: &Entry, blamed: &FaultRecord) -> Option<&'a ClusterEvent> {
     let (node, at) = entry.origin?;
     let since = blamed.began.unwrap_or(at);
     let mut own =
-        run.view.happenings.iter().filter(|it| it.node == Some(node) && (since..=at).contains(&it.at));
-    let stop =
-        own.rfind(|it| matches!(it.what, What::Crashed | What::Stopped | What::PowerLost | What::Paused));
+        run.view.cluster_events.iter().filter(|it| it.node == Some(node) && (since..=at).contains(&it.at));
+    let stop = own.rfind(|it| {
+        matches!(
+            it.what,
+            ClusterEventKind::Crashed
+                | ClusterEventKind::Stopped
+                | ClusterEventKind::PowerLost
+                | ClusterEventKind::Paused
+        )
+    });
     stop.or_else(|| start_of(run, blamed))
 }
 
 /// The happening with which a fault began.
-pub(super) fn start_of<'a>(run: &'a RunOutcome, fault: &FaultRecord) -> Option<&'a Happening> {
+pub(super) fn start_of<'a>(run: &'a RunOutcome, fault: &FaultRecord) -> Option<&'a ClusterEvent> {
     let label = fault.label();
     run.view
-        .happenings
+        .cluster_events
         .iter()
-        .find(|it| matches!(&it.what, What::FaultBegan { fault, .. } if *fault == label))
+        .find(|it| matches!(&it.what, ClusterEventKind::FaultBegan { fault, .. } if *fault == label))
 }
 
 /// What struck a broker after `since` and before `until`: what befell its process, or else a fault of the scenario
@@ -348,37 +356,57 @@ fn fault(
     since: Instant,
     until: Instant,
     or_any: bool,
-) -> Option<&Happening> {
-    let before = |happening: &&Happening| happening.at <= until;
-    let stopped =
-        |what: &What| matches!(what, What::Crashed | What::Stopped | What::PowerLost | What::Paused);
-    let runs = |what: &What| matches!(what, What::Started | What::Resumed);
-    let own = || run.view.happenings.iter().filter(before).filter(|happening| happening.node == Some(broker));
-    let mut stops: Vec<&Happening> = Vec::new();
+) -> Option<&ClusterEvent> {
+    let before = |cluster_event: &&ClusterEvent| cluster_event.at <= until;
+    let stopped = |what: &ClusterEventKind| {
+        matches!(
+            what,
+            ClusterEventKind::Crashed
+                | ClusterEventKind::Stopped
+                | ClusterEventKind::PowerLost
+                | ClusterEventKind::Paused
+        )
+    };
+    let runs =
+        |what: &ClusterEventKind| matches!(what, ClusterEventKind::Started | ClusterEventKind::Resumed);
+    let own = || {
+        run.view
+            .cluster_events
+            .iter()
+            .filter(before)
+            .filter(|cluster_event| cluster_event.node == Some(broker))
+    };
+    let mut stops: Vec<&ClusterEvent> = Vec::new();
     let mut is_running = true;
-    for happening in own().filter(|happening| stopped(&happening.what) || runs(&happening.what)) {
-        let was_running = std::mem::replace(&mut is_running, runs(&happening.what));
-        if happening.at < since {
-            stops = if is_running { Vec::new() } else { vec![happening] };
-        } else if !is_running && (was_running || stops.last().is_some_and(|last| last.what == What::Paused)) {
-            stops.push(happening);
+    for cluster_event in
+        own().filter(|cluster_event| stopped(&cluster_event.what) || runs(&cluster_event.what))
+    {
+        let was_running = std::mem::replace(&mut is_running, runs(&cluster_event.what));
+        if cluster_event.at < since {
+            stops = if is_running { Vec::new() } else { vec![cluster_event] };
+        } else if !is_running
+            && (was_running || stops.last().is_some_and(|last| last.what == ClusterEventKind::Paused))
+        {
+            stops.push(cluster_event);
         }
     }
     // The record has outlived all but the last before its loss.
     let process = stops.last().copied();
     let name = format!("broker {broker}");
-    let mut active: Vec<&Happening> = Vec::new();
-    for happening in run.view.happenings.iter().filter(before) {
-        match &happening.what {
-            What::FaultBegan { .. } => active.push(happening),
-            What::FaultEnded { fault } if happening.at < since => active.retain(
-                |began| !matches!(&began.what, What::FaultBegan { fault: name, .. } if name == fault),
+    let mut active: Vec<&ClusterEvent> = Vec::new();
+    for cluster_event in run.view.cluster_events.iter().filter(before) {
+        match &cluster_event.what {
+            ClusterEventKind::FaultBegan { .. } => active.push(cluster_event),
+            ClusterEventKind::FaultEnded { fault } if cluster_event.at < since => active.retain(
+                |began| !matches!(&began.what, ClusterEventKind::FaultBegan { fault: name, .. } if name == fault),
             ),
             _ => {}
         }
     }
-    let names = |began: &&&Happening| match &began.what {
-        What::FaultBegan { targets, .. } => targets.split([',', '|']).any(|target| target.trim() == name),
+    let names = |began: &&&ClusterEvent| match &began.what {
+        ClusterEventKind::FaultBegan { targets, .. } => {
+            targets.split([',', '|']).any(|target| target.trim() == name)
+        }
         _ => false,
     };
     process.or_else(|| active.iter().rev().find(names).or(active.last().filter(|_| or_any)).copied())

@@ -8,7 +8,7 @@ use tribunal_results::artifact::{IsrStep, IsrTrack};
 use tribunal_scenario::Plan;
 
 use super::lanes;
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 use crate::run::RunOutcome;
 
 /// Partitions the page shows over time.
@@ -32,17 +32,17 @@ fn track(plan: &Plan, run: &RunOutcome, name: &TopicPartition) -> IsrTrack {
     let topic = plan.topics.iter().find(|topic| topic.name == name.topic);
     let min = run.view.partitions.get(name).map_or(1, |view| view.min_insync_replicas);
     let mut steps: Vec<IsrStep> = Vec::new();
-    for happening in &run.view.happenings {
-        let What::Event(
+    for cluster_event in &run.view.cluster_events {
+        let ClusterEventKind::Event(
             Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
-        ) = &happening.what
+        ) = &cluster_event.what
         else {
             continue;
         };
         let mut members: Vec<i32> = isr.iter().map(|member| member.0).collect();
         members.sort_unstable();
         if partition == name && steps.last().is_none_or(|last| last.members != members) {
-            steps.push(IsrStep { at_ns: happening.at.as_nanos(), members });
+            steps.push(IsrStep { at_ns: cluster_event.at.as_nanos(), members });
         }
     }
     IsrTrack {

@@ -11,7 +11,7 @@ use tribunal_scenario::Plan;
 
 use super::is_process;
 use super::isr::shown_partitions;
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 use crate::run::RunOutcome;
 
 /// One lane for each broker, by id.
@@ -44,24 +44,31 @@ impl Life {
         }
     }
 
-    fn take(&mut self, broker: NodeId, node: Option<NodeId>, what: &What) {
+    fn take(&mut self, broker: NodeId, node: Option<NodeId>, what: &ClusterEventKind) {
         match what {
-            What::Event(Event::BrokerFenced { broker: about }) if *about == broker => self.fenced = true,
-            What::Event(Event::BrokerUnfenced { broker: about }) if *about == broker => self.fenced = false,
+            ClusterEventKind::Event(Event::BrokerFenced { broker: about }) if *about == broker => {
+                self.fenced = true
+            }
+            ClusterEventKind::Event(Event::BrokerUnfenced { broker: about }) if *about == broker => {
+                self.fenced = false
+            }
             _ if node != Some(broker) => {}
-            What::Started => *self = Life { fenced: self.fenced, ..Life::default() },
-            What::Crashed | What::Stopped | What::PowerLost => (self.down, self.paused) = (true, false),
-            What::Paused => self.paused = true,
-            What::Resumed => self.paused = false,
+            ClusterEventKind::Started => *self = Life { fenced: self.fenced, ..Life::default() },
+            ClusterEventKind::Crashed | ClusterEventKind::Stopped | ClusterEventKind::PowerLost => {
+                (self.down, self.paused) = (true, false)
+            }
+            ClusterEventKind::Paused => self.paused = true,
+            ClusterEventKind::Resumed => self.paused = false,
             _ => {}
         }
     }
 }
 
 fn states(broker: NodeId, run: &RunOutcome, end: Instant) -> Vec<StateInterval> {
-    let first = run.view.happenings.iter().find(|one| one.node == Some(broker) && is_process(&one.what));
+    let first = run.view.cluster_events.iter().find(|one| one.node == Some(broker) && is_process(&one.what));
     // A broker whose first word is that it was started did not run before.
-    let mut life = Life { down: first.is_some_and(|one| one.what == What::Started), ..Life::default() };
+    let mut life =
+        Life { down: first.is_some_and(|one| one.what == ClusterEventKind::Started), ..Life::default() };
     let mut states: Vec<StateInterval> = Vec::new();
     let mut since = Instant::START;
     let mut close = |state: BrokerState, start: Instant, end: Instant| {
@@ -69,12 +76,12 @@ fn states(broker: NodeId, run: &RunOutcome, end: Instant) -> Vec<StateInterval> 
             states.push(StateInterval { state, start_ns: start.as_nanos(), end_ns: end.as_nanos() });
         }
     };
-    for happening in &run.view.happenings {
+    for cluster_event in &run.view.cluster_events {
         let before = life.state();
-        life.take(broker, happening.node, &happening.what);
+        life.take(broker, cluster_event.node, &cluster_event.what);
         if life.state() != before {
-            close(before, since, happening.at);
-            since = happening.at;
+            close(before, since, cluster_event.at);
+            since = cluster_event.at;
         }
     }
     close(life.state(), since, end);
@@ -151,8 +158,9 @@ fn merge(roles: Vec<RoleInterval>) -> Vec<RoleInterval> {
 fn replicas(run: &RunOutcome, partition: &TopicPartition) -> BTreeSet<NodeId> {
     let known = run.view.partitions.get(partition).map(|view| view.replicas.keys().copied());
     let mut replicas: BTreeSet<NodeId> = known.into_iter().flatten().collect();
-    for happening in &run.view.happenings {
-        if let What::Event(Event::LeaderElected { partition: about, isr, .. }) = &happening.what
+    for cluster_event in &run.view.cluster_events {
+        if let ClusterEventKind::Event(Event::LeaderElected { partition: about, isr, .. }) =
+            &cluster_event.what
             && about == partition
         {
             replicas.extend(isr);
@@ -167,14 +175,16 @@ fn role_intervals(broker: NodeId, run: &RunOutcome, name: &TopicPartition, end: 
     let mut current: Option<Assigned> = None;
     let mut since = Instant::START;
     let mut found = Vec::new();
-    for happening in &run.view.happenings {
-        let next = match (&happening.what, &current) {
-            (What::Event(Event::LeaderElected { partition, leader, epoch, isr, .. }), _)
+    for cluster_event in &run.view.cluster_events {
+        let next = match (&cluster_event.what, &current) {
+            (ClusterEventKind::Event(Event::LeaderElected { partition, leader, epoch, isr, .. }), _)
                 if partition == name =>
             {
                 Assigned { leader: *leader, isr: isr.clone(), epoch: *epoch }
             }
-            (What::Event(Event::IsrChanged { partition, isr, .. }), Some(known)) if partition == name => {
+            (ClusterEventKind::Event(Event::IsrChanged { partition, isr, .. }), Some(known))
+                if partition == name =>
+            {
                 Assigned { leader: known.leader, isr: isr.clone(), epoch: known.epoch }
             }
             _ => continue,
@@ -183,11 +193,11 @@ fn role_intervals(broker: NodeId, run: &RunOutcome, name: &TopicPartition, end: 
         if let Some(known) = &current
             && said(known) != said(&next)
         {
-            found.push((known.role(broker), known.epoch, since.as_nanos(), happening.at.as_nanos()));
-            since = happening.at;
+            found.push((known.role(broker), known.epoch, since.as_nanos(), cluster_event.at.as_nanos()));
+            since = cluster_event.at;
         }
         if current.is_none() {
-            since = happening.at;
+            since = cluster_event.at;
         }
         current = Some(next);
     }
@@ -200,9 +210,10 @@ fn role_intervals(broker: NodeId, run: &RunOutcome, name: &TopicPartition, end: 
 /// How often each partition changed its leader or its ISR.
 pub(super) fn changes(run: &RunOutcome) -> BTreeMap<&TopicPartition, usize> {
     let mut changes = BTreeMap::new();
-    for happening in &run.view.happenings {
-        if let What::Event(Event::LeaderElected { partition, .. } | Event::IsrChanged { partition, .. }) =
-            &happening.what
+    for cluster_event in &run.view.cluster_events {
+        if let ClusterEventKind::Event(
+            Event::LeaderElected { partition, .. } | Event::IsrChanged { partition, .. },
+        ) = &cluster_event.what
         {
             *changes.entry(partition).or_default() += 1;
         }

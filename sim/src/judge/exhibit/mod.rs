@@ -29,7 +29,7 @@ use tribunal_scenario::action::Action;
 use tribunal_scenario::{Plan, Scenario};
 
 use super::summary::{Rank, RunSummary};
-use crate::evidence::view::{Phase, What};
+use crate::evidence::view::{ClusterEventKind, Phase};
 use crate::judge::measure::{Measured, active};
 use crate::judge::promise::{Judgement, judge_all};
 use crate::run::RunOutcome;
@@ -128,7 +128,7 @@ fn faults(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<FaultBand> 
         .iter()
         .filter_map(|fault| {
             let span = active(fault, measured.end)?;
-            let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+            let action = fault.planned(plan).map(|(_, injection)| &injection.action);
             Some(FaultBand {
                 name: fault.label(),
                 action: action.map_or("", Action::name).to_owned(),
@@ -172,9 +172,14 @@ fn recoveries(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<Recover
 }
 
 /// Whether a happening is about a process of that id.
-fn is_process(what: &What) -> bool {
+fn is_process(what: &ClusterEventKind) -> bool {
     matches!(
         what,
-        What::Started | What::Crashed | What::Stopped | What::PowerLost | What::Paused | What::Resumed
+        ClusterEventKind::Started
+            | ClusterEventKind::Crashed
+            | ClusterEventKind::Stopped
+            | ClusterEventKind::PowerLost
+            | ClusterEventKind::Paused
+            | ClusterEventKind::Resumed
     )
 }

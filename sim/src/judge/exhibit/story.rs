@@ -16,7 +16,7 @@ use tribunal_scenario::{Guarantee, Plan};
 
 use super::{group_story, isr_story, result_story, transaction_story};
 use crate::evidence::fault::{FaultRecord, listed};
-use crate::evidence::view::{Happening, Phase, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, Phase};
 use crate::judge::measure::{FaultRecovery, Measured, leaders_at};
 use crate::judge::promise::{Judgement, Verdict};
 use crate::run::RunOutcome;
@@ -56,8 +56,8 @@ pub(super) fn story(
     }
     told.extend(measured.recoveries.iter().flat_map(of_recovery));
     told.extend(elections(run));
-    told.extend(run.view.happenings.iter().filter_map(of_happening));
-    told.extend(run.view.happenings.iter().filter_map(|happening| of_disk(plan, happening)));
+    told.extend(run.view.cluster_events.iter().filter_map(of_happening));
+    told.extend(run.view.cluster_events.iter().filter_map(|cluster_event| of_disk(plan, cluster_event)));
     let of_groups = group_story::story(plan, run, &measured.groups);
     let of_groups =
         of_groups.into_iter().chain(transaction_story::story(run)).chain(isr_story::story(plan, run));
@@ -139,7 +139,7 @@ fn described(action: &Action) -> String {
 fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate> {
     let Some(at) = fault.began else { return Vec::new() };
     let planned = fault.planned(plan);
-    let action = planned.map_or_else(String::new, |(_, strike)| described(&strike.action));
+    let action = planned.map_or_else(String::new, |(_, injection)| described(&injection.action));
     let because = match planned.map(|(planned, _)| &planned.trigger) {
         Some(Trigger::When(condition)) => {
             let load = run.began(Phase::Load).unwrap_or(at);
@@ -171,7 +171,7 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate
         spared => format!(" The fault does not reach {spared} of its {} targets.", fault.targets.len()),
     };
     let targets = listed(hit.iter().copied());
-    let in_turns = planned.is_some_and(|(_, strike)| strike.stagger.is_some()) && hit.len() > 1;
+    let in_turns = planned.is_some_and(|(_, injection)| injection.stagger.is_some()) && hit.len() > 1;
     let in_turns = if in_turns { " one after the other" } else { "" };
     let text = format!("Fault {} ({action}) hits {targets}{in_turns}{because}.{led}{spared}", fault.label());
     let mut told = vec![Candidate { at, weight: begins, text }];
@@ -221,11 +221,12 @@ fn elections(run: &RunOutcome) -> Vec<Candidate> {
     let mut told: Vec<Candidate> = Vec::new();
     let mut more = 0_u64;
     let mut in_sync: BTreeMap<&TopicPartition, &[NodeId]> = BTreeMap::new();
-    for happening in &run.view.happenings {
-        if let What::Event(Event::IsrChanged { partition, isr, .. }) = &happening.what {
+    for cluster_event in &run.view.cluster_events {
+        if let ClusterEventKind::Event(Event::IsrChanged { partition, isr, .. }) = &cluster_event.what {
             in_sync.insert(partition, isr);
         }
-        let What::Event(Event::LeaderElected { partition, leader, epoch, isr, reason }) = &happening.what
+        let ClusterEventKind::Event(Event::LeaderElected { partition, leader, epoch, isr, reason }) =
+            &cluster_event.what
         else {
             continue;
         };
@@ -234,7 +235,7 @@ fn elections(run: &RunOutcome) -> Vec<Candidate> {
         if *reason == ElectionReason::Created {
             continue;
         }
-        if let Some(last) = told.last_mut().filter(|last| last.at == happening.at) {
+        if let Some(last) = told.last_mut().filter(|last| last.at == cluster_event.at) {
             more += 1;
             if more == 1 {
                 last.text.push_str(" Other partitions change leader at the same time.");
@@ -278,21 +279,21 @@ fn elections(run: &RunOutcome) -> Vec<Candidate> {
             }
         };
         let weight = if *reason == ElectionReason::Unclean { 95 } else { 80 };
-        told.push(Candidate { at: happening.at, weight, text });
+        told.push(Candidate { at: cluster_event.at, weight, text });
     }
     told
 }
 
-fn of_happening(happening: &Happening) -> Option<Candidate> {
-    let node = happening.node?;
-    let (weight, text) = match &happening.what {
+fn of_happening(cluster_event: &ClusterEvent) -> Option<Candidate> {
+    let node = cluster_event.node?;
+    let (weight, text) = match &cluster_event.what {
         // A controller that follows a new leader cuts only what was never committed.
-        What::Event(Event::Truncated { partition, .. })
+        ClusterEventKind::Event(Event::Truncated { partition, .. })
             if partition.topic.as_str() == TopicName::CLUSTER_METADATA =>
         {
             return None;
         }
-        What::Event(Event::Truncated { partition, from, to, .. }) => {
+        ClusterEventKind::Event(Event::Truncated { partition, from, to, .. }) => {
             let records = u64::try_from(from.since(*to)).unwrap_or(0);
             let records = format::plural(records, "record");
             (
@@ -303,18 +304,20 @@ fn of_happening(happening: &Happening) -> Option<Candidate> {
                 ),
             )
         }
-        What::Event(Event::GroupConverted { group, classic, .. }) => {
+        ClusterEventKind::Event(Event::GroupConverted { group, classic, .. }) => {
             let protocol = if *classic { "classic" } else { "consumer" };
             (70, format!("The coordinator converts group {group} to group.protocol={protocol}."))
         }
-        What::Event(Event::RecoveryCut { partition, at, reason: Event::MISSING_START, .. }) => (
+        ClusterEventKind::Event(Event::RecoveryCut {
+            partition, at, reason: Event::MISSING_START, ..
+        }) => (
             85,
             format!(
                 "Broker {node} is missing the start of its log of {partition}: it has no segment before \
                  offset {at}."
             ),
         ),
-        What::Event(Event::RecoveryCut { partition, at, bytes, reason }) => {
+        ClusterEventKind::Event(Event::RecoveryCut { partition, at, bytes, reason }) => {
             let size = format::bytes(*bytes);
             (
                 85,
@@ -324,21 +327,21 @@ fn of_happening(happening: &Happening) -> Option<Candidate> {
                 ),
             )
         }
-        What::Event(Event::LogShrank { partition, from, to }) => (
+        ClusterEventKind::Event(Event::LogShrank { partition, from, to }) => (
             85,
             format!(
                 "Broker {node} finds records missing from its log of {partition}: it ends at offset {to}, \
                  but had reached {from} at the last checkpoint."
             ),
         ),
-        What::Event(Event::ForeignSetAside { partition, .. }) => (
+        ClusterEventKind::Event(Event::ForeignSetAside { partition, .. }) => (
             85,
             format!(
                 "Broker {node} does not recognize the files of {partition} as a log, and moves them aside \
                  unchanged."
             ),
         ),
-        What::Event(Event::LeaderAwaited { partition, of }) if !of.is_empty() => (
+        ClusterEventKind::Event(Event::LeaderAwaited { partition, of }) if !of.is_empty() => (
             85,
             format!(
                 "The leader election for {partition} waits for replicas {}, which may have the latest \
@@ -347,17 +350,17 @@ fn of_happening(happening: &Happening) -> Option<Candidate> {
             ),
         ),
         // That the process ends because of it says more.
-        What::Event(Event::StorageFailed { partition }) => {
+        ClusterEventKind::Event(Event::StorageFailed { partition }) => {
             (45, format!("Broker {node} gets a disk error on its log of {partition}."))
         }
         _ => return None,
     };
-    Some(Candidate { at: happening.at, weight, text })
+    Some(Candidate { at: cluster_event.at, weight, text })
 }
 
 /// A process ended because of its disk. It told nobody: what it led waits for the end of its session.
-fn of_disk(plan: &Plan, happening: &Happening) -> Option<Candidate> {
-    let node = happening.node.filter(|_| happening.what == What::DiskFailed)?;
+fn of_disk(plan: &Plan, cluster_event: &ClusterEvent) -> Option<Candidate> {
+    let node = cluster_event.node.filter(|_| cluster_event.what == ClusterEventKind::DiskFailed)?;
     let text = if plan.cluster.broker_ids().any(|id| id == node) {
         let session = plan.cluster.config.broker_session_timeout.as_millis();
         format!(
@@ -367,7 +370,7 @@ fn of_disk(plan: &Plan, happening: &Happening) -> Option<Candidate> {
     } else {
         format!("Controller {node} exits because its disk failed.")
     };
-    Some(Candidate { at: happening.at, weight: 86, text })
+    Some(Candidate { at: cluster_event.at, weight: 86, text })
 }
 
 /// The first case of what the verdict is about. Lost records have steps of their own, and much else follows from them.

@@ -5,7 +5,7 @@ use tribunal_results::format;
 
 use super::group_story::Told;
 use crate::evidence::history::TransactionEnd;
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 use crate::run::RunOutcome;
 
 /// The first transaction that its producer left open, and when its coordinator ended it: until then readers of committed records
@@ -13,9 +13,11 @@ use crate::run::RunOutcome;
 pub(super) fn story(run: &RunOutcome) -> Option<Told> {
     let open = || run.history.transactions.iter().filter(|one| one.end == TransactionEnd::Open);
     let mut aborted = open().filter_map(|one| {
-        let mut later = run.view.happenings.iter().filter(|happening| happening.at >= one.began);
-        let end = later.find(|happening| match &happening.what {
-            What::Event(Event::TransactionDecided { id, committed, .. }) => *id == one.id && !committed,
+        let mut later = run.view.cluster_events.iter().filter(|cluster_event| cluster_event.at >= one.began);
+        let end = later.find(|cluster_event| match &cluster_event.what {
+            ClusterEventKind::Event(Event::TransactionDecided { id, committed, .. }) => {
+                *id == one.id && !committed
+            }
             _ => false,
         });
         Some((end?.at, one))

@@ -13,8 +13,8 @@ use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
 
 use super::in_sync::{Step, Steps};
+use super::injections::{barrier, ended, writers};
 use super::sends::Answers;
-use super::strikes::{barrier, ended, writers};
 use super::{AT_ONCE, Availability, FaultRecovery, Measured, Span, UNDER_WAY};
 use crate::evidence::fault::FaultRecord;
 use crate::ledger::{Harm, Lack};
@@ -39,8 +39,8 @@ impl Suspicion {
     /// `None` if the fault had not begun. A turn that was over by then does not count.
     fn of(fault: &FaultRecovery, outage: Span, left: &[NodeId]) -> Option<Suspicion> {
         let turns = fault.later_turns.iter().filter(|turn| outage.start <= turn.end);
-        let strikes = turns.map(|turn| turn.start).chain([fault.began]);
-        let struck = strikes.filter(|at| *at <= outage.start.after(UNDER_WAY)).max()?;
+        let injections = turns.map(|turn| turn.start).chain([fault.began]);
+        let struck = injections.filter(|at| *at <= outage.start.after(UNDER_WAY)).max()?;
         let is_mild = fault.only_slows || fault.only_stops_clients;
         Some(Suspicion {
             is_felt: outage.start <= fault.gone || fault.first_ack.is_some_and(|ack| outage.start < ack),
@@ -214,7 +214,7 @@ fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Inst
     let lasts = |other: &FaultRecord| {
         other.began.is_some_and(|began| began <= at) && other.ended.is_none_or(|ended| at <= ended)
     };
-    fault.planned(plan).is_some_and(|(_, strike)| strike.stagger.is_some())
+    fault.planned(plan).is_some_and(|(_, injection)| injection.stagger.is_some())
         || !run
             .faults
             .iter()

@@ -18,7 +18,7 @@ use tribunal_scenario::plan::{Commit, ConsumerPlan, ProducerPlan};
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::facts::is_about;
-use super::strikes::{barrier, brokers, writers};
+use super::injections::{barrier, brokers, writers};
 use super::transactions::unsent;
 use super::{FaultRecovery, Latencies, ON_ITS_WAY, RunFacts, Span, active, by_firing, leaders_at};
 use crate::checker::Recovery;
@@ -395,8 +395,8 @@ impl Doubts<'_> {
     fn holds_up(&self, fault: &FaultRecord, partition: &TopicPartition) -> bool {
         let (plan, run) = (self.plan, self.facts.run);
         let leader = fault.began.and_then(|began| *leaders_at(&run.view, began).get(partition)?);
-        let (Some(leader), Some((_, strike))) = (leader, fault.planned(plan)) else { return false };
-        let stands_still = match &strike.action {
+        let (Some(leader), Some((_, injection))) = (leader, fault.planned(plan)) else { return false };
+        let stands_still = match &injection.action {
             Action::Disk(disk) => matches!(disk.kind, DiskFaultKind::Stall),
             action => matches!(action, Action::Pause),
         };

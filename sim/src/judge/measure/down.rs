@@ -8,24 +8,28 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::Span;
-use crate::evidence::view::{ClusterView, What};
+use crate::evidence::view::{ClusterEventKind, ClusterView};
 
 /// For how long, within a time, fewer than `needed` of the nodes ran.
 pub(super) fn too_few(view: &ClusterView, nodes: &[NodeId], needed: usize, time: Span) -> Duration {
     let mut down: Vec<NodeId> = Vec::new();
     let mut since: Option<Instant> = None;
     let mut total = Duration::ZERO;
-    for happening in view.happenings.iter().filter(|happening| happening.at <= time.end) {
-        let Some(node) = happening.node.filter(|node| nodes.contains(node)) else { continue };
-        match happening.what {
-            What::Crashed | What::PowerLost | What::Stopped if !down.contains(&node) => down.push(node),
-            What::Started => down.retain(|one| *one != node),
+    for cluster_event in view.cluster_events.iter().filter(|cluster_event| cluster_event.at <= time.end) {
+        let Some(node) = cluster_event.node.filter(|node| nodes.contains(node)) else { continue };
+        match cluster_event.what {
+            ClusterEventKind::Crashed | ClusterEventKind::PowerLost | ClusterEventKind::Stopped
+                if !down.contains(&node) =>
+            {
+                down.push(node)
+            }
+            ClusterEventKind::Started => down.retain(|one| *one != node),
             _ => continue,
         }
         if nodes.len() - down.len() < needed {
-            since.get_or_insert(happening.at);
+            since.get_or_insert(cluster_event.at);
         } else if let Some(from) = since.take() {
-            total += happening.at.since(from.max(time.start));
+            total += cluster_event.at.since(from.max(time.start));
         }
     }
     total + since.map_or(Duration::ZERO, |from| time.end.since(from.max(time.start)))
@@ -38,20 +42,20 @@ pub(super) fn without_leader(view: &ClusterView) -> BTreeMap<&TopicPartition, Ve
     let mut since: BTreeMap<&TopicPartition, Instant> = BTreeMap::new();
     let mut found: BTreeMap<&TopicPartition, Vec<Span>> = BTreeMap::new();
     let mut back = |partition, start, end| found.entry(partition).or_default().push(Span { start, end });
-    for happening in &view.happenings {
-        let at = happening.at;
-        match &happening.what {
-            What::Event(Event::LeaderElected { partition, leader: Some(leader), .. }) => {
+    for cluster_event in &view.cluster_events {
+        let at = cluster_event.at;
+        match &cluster_event.what {
+            ClusterEventKind::Event(Event::LeaderElected { partition, leader: Some(leader), .. }) => {
                 leaders.insert(partition, *leader);
                 if let Some(from) = since.remove(partition) {
                     back(partition, from, at);
                 }
             }
-            What::Event(Event::LeaderElected { partition, leader: None, .. }) => {
+            ClusterEventKind::Event(Event::LeaderElected { partition, leader: None, .. }) => {
                 since.entry(partition).or_insert(at);
             }
-            What::Crashed | What::PowerLost | What::Stopped => {
-                let led = leaders.iter().filter(|(_, leader)| Some(**leader) == happening.node);
+            ClusterEventKind::Crashed | ClusterEventKind::PowerLost | ClusterEventKind::Stopped => {
+                let led = leaders.iter().filter(|(_, leader)| Some(**leader) == cluster_event.node);
                 for (partition, _) in led {
                     since.entry(partition).or_insert(at);
                 }
@@ -70,17 +74,21 @@ mod tests {
     use tribunal_engine::event::ElectionReason;
 
     use super::*;
-    use crate::evidence::view::Happening;
+    use crate::evidence::view::ClusterEvent;
     use crate::sample::millis;
 
     #[test]
     fn only_the_time_counts_in_which_too_few_ran() {
         let mut view = ClusterView::default();
-        let steps =
-            [(1, 5, What::Crashed), (2, 12, What::PowerLost), (1, 20, What::Started), (2, 40, What::Started)];
+        let steps = [
+            (1, 5, ClusterEventKind::Crashed),
+            (2, 12, ClusterEventKind::PowerLost),
+            (1, 20, ClusterEventKind::Started),
+            (2, 40, ClusterEventKind::Started),
+        ];
         for (node, second, what) in steps {
             let at = millis(second * 1_000);
-            view.happenings.push(Happening { at, node: Some(NodeId(node)), what });
+            view.cluster_events.push(ClusterEvent { at, node: Some(NodeId(node)), what });
         }
         let nodes = [1, 2, 3].map(NodeId);
         let time = Span { start: millis(10_000), end: millis(30_000) };
@@ -92,10 +100,14 @@ mod tests {
     fn a_partition_waits_for_another_leader_or_for_its_own() {
         let mut view = ClusterView::default();
         let mut happens = |second: u64, node: Option<i32>, what| {
-            view.happenings.push(Happening { at: millis(second * 1_000), node: node.map(NodeId), what });
+            view.cluster_events.push(ClusterEvent {
+                at: millis(second * 1_000),
+                node: node.map(NodeId),
+                what,
+            });
         };
         let elected = |partition: i32, leader: Option<i32>| {
-            What::Event(Event::LeaderElected {
+            ClusterEventKind::Event(Event::LeaderElected {
                 partition: TopicPartition::new("orders", partition),
                 leader: leader.map(NodeId),
                 epoch: LeaderEpoch(1),
@@ -106,12 +118,12 @@ mod tests {
         for partition in [0, 1, 2] {
             happens(1, None, elected(partition, Some(if partition == 2 { 2 } else { 1 })));
         }
-        happens(10, Some(1), What::Crashed);
+        happens(10, Some(1), ClusterEventKind::Crashed);
         happens(19, None, elected(0, Some(2)));
         happens(19, None, elected(1, None));
-        happens(25, Some(1), What::Started);
+        happens(25, Some(1), ClusterEventKind::Started);
         happens(26, None, elected(1, Some(1)));
-        happens(30, Some(2), What::PowerLost);
+        happens(30, Some(2), ClusterEventKind::PowerLost);
         let found = without_leader(&view);
         let seconds = |partition: i32| -> Vec<(u64, u64)> {
             let spans = found.get(&TopicPartition::new("orders", partition)).into_iter().flatten();

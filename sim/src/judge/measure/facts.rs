@@ -10,7 +10,7 @@ use tribunal_scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
 use tribunal_scenario::metric::KafkaMetric;
 
 use super::{GroupFigures, Latencies, Measured, Throughput};
-use crate::evidence::view::{GroupView, PartitionView, What};
+use crate::evidence::view::{ClusterEventKind, GroupView, PartitionView};
 use crate::run::RunOutcome;
 
 /// A run and its figures, as facts.
@@ -114,12 +114,14 @@ impl RunFacts<'_> {
     fn largest(&self, quantity: &Quantity) -> Option<Value> {
         match quantity {
             Quantity::Isr(name) => {
-                let sizes = self.run.view.happenings.iter().filter_map(|happening| match &happening.what {
-                    What::Event(
-                        Event::LeaderElected { partition, isr, .. }
-                        | Event::IsrChanged { partition, isr, .. },
-                    ) if partition == name => Some(isr.len() as u64),
-                    _ => None,
+                let sizes = self.run.view.cluster_events.iter().filter_map(|cluster_event| {
+                    match &cluster_event.what {
+                        ClusterEventKind::Event(
+                            Event::LeaderElected { partition, isr, .. }
+                            | Event::IsrChanged { partition, isr, .. },
+                        ) if partition == name => Some(isr.len() as u64),
+                        _ => None,
+                    }
                 });
                 sizes.max().map(Value::Count)
             }

@@ -7,7 +7,7 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::Span;
-use crate::evidence::view::{ClusterView, Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView};
 
 /// So soon a broker hears that it has lost a partition.
 const TOLD_WITHIN: Duration = Duration::from_secs(2);
@@ -42,26 +42,28 @@ pub(crate) type Steps<'a> = BTreeMap<&'a TopicPartition, Vec<Step<'a>>>;
 
 /// Every change of leader or ISR of the partitions that are wanted, those of the brokers' own topics among them.
 pub(crate) fn steps(view: &ClusterView, is_wanted: impl Fn(&TopicPartition) -> bool) -> Steps<'_> {
-    let left = |happening: &Happening| match &happening.what {
-        What::Event(Event::BrokerFenced { broker }) => Some((happening.at, *broker, true)),
-        What::Event(Event::BrokerShuttingDown { broker }) => Some((happening.at, *broker, false)),
+    let left = |cluster_event: &ClusterEvent| match &cluster_event.what {
+        ClusterEventKind::Event(Event::BrokerFenced { broker }) => Some((cluster_event.at, *broker, true)),
+        ClusterEventKind::Event(Event::BrokerShuttingDown { broker }) => {
+            Some((cluster_event.at, *broker, false))
+        }
         _ => None,
     };
-    let left: BTreeSet<(Instant, NodeId, bool)> = view.happenings.iter().filter_map(left).collect();
-    let removed = view.happenings.iter().filter_map(|happening| match &happening.what {
-        What::Event(Event::ReplicaRemoved { partition, .. }) => {
-            Some(((partition, happening.node?), happening.at))
+    let left: BTreeSet<(Instant, NodeId, bool)> = view.cluster_events.iter().filter_map(left).collect();
+    let removed = view.cluster_events.iter().filter_map(|cluster_event| match &cluster_event.what {
+        ClusterEventKind::Event(Event::ReplicaRemoved { partition, .. }) => {
+            Some(((partition, cluster_event.node?), cluster_event.at))
         }
         _ => None,
     });
     let removed: BTreeMap<(&TopicPartition, NodeId), Instant> = removed.collect();
     let mut found = Steps::new();
-    for happening in view.happenings.iter().chain(&view.internal_moves) {
-        let (partition, elected, isr) = match &happening.what {
-            What::Event(Event::LeaderElected { partition, leader, isr, .. }) => {
+    for cluster_event in view.cluster_events.iter().chain(&view.internal_moves) {
+        let (partition, elected, isr) = match &cluster_event.what {
+            ClusterEventKind::Event(Event::LeaderElected { partition, leader, isr, .. }) => {
                 (partition, Some(*leader), isr)
             }
-            What::Event(Event::IsrChanged { partition, isr, .. }) => (partition, None, isr),
+            ClusterEventKind::Event(Event::IsrChanged { partition, isr, .. }) => (partition, None, isr),
             _ => continue,
         };
         if !is_wanted(partition) {
@@ -72,12 +74,12 @@ pub(crate) fn steps(view: &ClusterView, is_wanted: impl Fn(&TopicPartition) -> b
         let is_removed = |replica: &NodeId| {
             removed
                 .get(&(partition, *replica))
-                .is_some_and(|at| happening.at <= *at && at.since(happening.at) <= TOLD_WITHIN)
+                .is_some_and(|at| cluster_event.at <= *at && at.since(cluster_event.at) <= TOLD_WITHIN)
         };
         let gone = before.iter().filter(|replica| !isr.contains(replica)).map(|replica| {
-            let why = if left.contains(&(happening.at, *replica, true)) {
+            let why = if left.contains(&(cluster_event.at, *replica, true)) {
                 Gone::Fenced
-            } else if left.contains(&(happening.at, *replica, false)) {
+            } else if left.contains(&(cluster_event.at, *replica, false)) {
                 Gone::Stopping
             } else if is_removed(replica) {
                 Gone::Removed
@@ -88,7 +90,7 @@ pub(crate) fn steps(view: &ClusterView, is_wanted: impl Fn(&TopicPartition) -> b
         });
         let gone = gone.collect();
         let leader = elected.unwrap_or_else(|| steps.last().and_then(|last| last.leader));
-        steps.push(Step { at: happening.at, leader, isr, is_election: elected.is_some(), gone });
+        steps.push(Step { at: cluster_event.at, leader, isr, is_election: elected.is_some(), gone });
     }
     found
 }

@@ -25,11 +25,11 @@ use tribunal_scenario::disk_fault::DiskFaultKind;
 
 use super::down::{too_few, without_leader};
 use super::in_sync::{Gone, Step, steps};
-use super::strikes::{barrier, during, lets_writes_be_answered, refusing, sides, writers};
+use super::injections::{barrier, during, lets_writes_be_answered, refusing, sides, writers};
 use super::throttle::Wait;
 use super::{Span, UNDER_WAY};
 use crate::evidence::fault::{FaultRecord, Sides};
-use crate::evidence::view::{ClusterView, Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView};
 use crate::run::RunOutcome;
 
 /// What clients take at least to hear of a change: they ask again after a while.
@@ -49,8 +49,8 @@ pub(super) fn of(
     outage: Span,
 ) -> Option<String> {
     let setting = behind(plan, run, partition, outage)?;
-    let is_takeover = |one: &&Happening| {
-        matches!(one.what, What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }))
+    let is_takeover = |one: &&ClusterEvent| {
+        matches!(one.what, ClusterEventKind::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }))
     };
     let takeovers = during(run, outage.start, outage.end).filter(is_takeover).count();
     let is_long = outage.length() > plan.cluster.config.broker_session_timeout * 2 + REJOINS_WITHIN;
@@ -269,12 +269,12 @@ fn waited_to_register(run: &RunOutcome, steps: &[Step<'_>], outage: Span, least:
 /// controller refused it until its old session was over.
 fn kept_out(view: &ClusterView, partition: &TopicPartition, outage: Span, session: Duration) -> bool {
     let Some(state) = view.partitions.get(partition) else { return false };
-    let before_the_end = || view.happenings.iter().rev().skip_while(|it| it.at > outage.end);
+    let before_the_end = || view.cluster_events.iter().rev().skip_while(|it| it.at > outage.end);
     state.replicas.keys().any(|replica| {
-        let is_registered = |what: &What| matches!(what, What::Event(Event::BrokerRegistered { broker, .. }) if broker == replica);
-        let last = |wanted: fn(&What) -> bool| before_the_end().find(|it| it.node == Some(*replica) && wanted(&it.what));
+        let is_registered = |what: &ClusterEventKind| matches!(what, ClusterEventKind::Event(Event::BrokerRegistered { broker, .. }) if broker == replica);
+        let last = |wanted: fn(&ClusterEventKind) -> bool| before_the_end().find(|it| it.node == Some(*replica) && wanted(&it.what));
         let registered = before_the_end().find(|it| is_registered(&it.what));
-        let (stopped, started) = (last(|what| matches!(what, What::Stopped)), last(|what| matches!(what, What::Started)));
+        let (stopped, started) = (last(|what| matches!(what, ClusterEventKind::Stopped)), last(|what| matches!(what, ClusterEventKind::Started)));
         let (Some(stopped), Some(started), Some(registered)) = (stopped, started, registered) else { return false };
         let waits_from = started.at.max(outage.start);
         (stopped.at..=stopped.at.after(session + HEARD_WITHIN)).contains(&registered.at)
@@ -354,12 +354,19 @@ fn silent_leader(
 ) -> Option<NodeId> {
     let struck = outage.start.after(UNDER_WAY);
     let leader = steps.iter().rfind(|step| step.at <= outage.start)?.leader?;
-    let is_move =
-        |what: &What| matches!(what, What::Crashed | What::PowerLost | What::Stopped | What::Started);
-    let own = run.view.happenings.iter().filter(|one| one.node == Some(leader) && one.at <= struck);
+    let is_move = |what: &ClusterEventKind| {
+        matches!(
+            what,
+            ClusterEventKind::Crashed
+                | ClusterEventKind::PowerLost
+                | ClusterEventKind::Stopped
+                | ClusterEventKind::Started
+        )
+    };
+    let own = run.view.cluster_events.iter().filter(|one| one.node == Some(leader) && one.at <= struck);
     match own.map(|one| &one.what).rfind(|what| is_move(what)) {
-        Some(What::PowerLost) => Some(leader),
-        Some(What::Crashed | What::Stopped) => None,
+        Some(ClusterEventKind::PowerLost) => Some(leader),
+        Some(ClusterEventKind::Crashed | ClusterEventKind::Stopped) => None,
         _ => (holding_up(run, leader, outage).next().is_some()
             || is_out_of_reach(plan, run, (topic, leader), outage))
         .then_some(leader),
@@ -408,11 +415,13 @@ fn cut_off_with_the_leader(
 /// How long the leader waited for a controller that was active no more, if that was much of the outage and its end.
 fn silent_controller(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Option<Duration> {
     let last = steps.iter().rfind(|step| step.at <= outage.end)?;
-    let own = run.view.happenings.iter().filter(|one| one.node == last.leader);
+    let own = run.view.cluster_events.iter().filter(|one| one.node == last.leader);
     own.filter(|one| one.at <= last.at && outage.end.since(one.at) <= HEARD_WITHIN).find_map(|one| match one
         .what
     {
-        What::Event(Event::ControllerSilent { waited, .. }) if waited >= outage.length() / 3 => Some(waited),
+        ClusterEventKind::Event(Event::ControllerSilent { waited, .. }) if waited >= outage.length() / 3 => {
+            Some(waited)
+        }
         _ => None,
     })
 }
@@ -577,7 +586,11 @@ mod tests {
                 isr: isr.iter().copied().map(NodeId).collect(),
                 reason: ElectionReason::Created,
             };
-            view.take(&Happening { at: millis(*at), node: Some(NodeId(100)), what: What::Event(event) });
+            view.take(&ClusterEvent {
+                at: millis(*at),
+                node: Some(NodeId(100)),
+                what: ClusterEventKind::Event(event),
+            });
         }
         let wait = Span { start: Instant::from_nanos(10_000_000_000), end: millis(30_000) };
         log.decides(&scenario("").variants[0], &view, wait)

@@ -20,7 +20,7 @@ impl Pauses {
         let mut pauses: BTreeMap<String, Vec<Span>> = BTreeMap::new();
         for fault in &run.faults {
             let is_pause =
-                fault.planned(plan).is_some_and(|(_, strike)| matches!(strike.action, Action::Pause));
+                fault.planned(plan).is_some_and(|(_, injection)| matches!(injection.action, Action::Pause));
             for target in fault.targets.iter().filter(|_| is_pause) {
                 let Some((client, (start, ended))) =
                     target.strip_prefix("client ").zip(run.view.hits.time_of(fault, target))

@@ -22,17 +22,17 @@ use tribunal_scenario::action::Action;
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::in_sync::{Step, Steps};
+use super::injections::{
+    brokers, during, gone, later_turns, of_clients, set_apart, stops_process, topics_reached,
+};
 use super::lingering::Lingering;
 use super::pauses::Pauses;
 use super::sends::{Answers, Sends};
-use super::strikes::{
-    brokers, during, gone, later_turns, of_clients, set_apart, stops_process, topics_reached,
-};
 use super::{AT_ONCE, Availability, Span};
 use crate::checker::Violation;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{RecordId, Send};
-use crate::evidence::view::{ClusterView, What};
+use crate::evidence::view::{ClusterEventKind, ClusterView};
 use crate::run::RunOutcome;
 
 /// What followed a fault, one of the times it fired.
@@ -95,8 +95,8 @@ impl FaultRecovery {
 #[must_use]
 pub fn leaders_at(view: &ClusterView, at: Instant) -> BTreeMap<&TopicPartition, Option<NodeId>> {
     let mut leaders = BTreeMap::new();
-    for happening in view.happenings.iter().take_while(|happening| happening.at <= at) {
-        if let What::Event(Event::LeaderElected { partition, leader, .. }) = &happening.what {
+    for cluster_event in view.cluster_events.iter().take_while(|cluster_event| cluster_event.at <= at) {
+        if let ClusterEventKind::Event(Event::LeaderElected { partition, leader, .. }) = &cluster_event.what {
             leaders.insert(partition, *leader);
         }
     }
@@ -155,9 +155,9 @@ fn lost(plan: &Plan, run: &RunOutcome) -> BTreeSet<RecordId> {
         sent.is_some_and(|sent| was_due(sent) == Some(true) && !finished.was_lost_before_cleaning(sent))
     };
     let mut elections: BTreeMap<&TopicPartition, Vec<Instant>> = BTreeMap::new();
-    for happening in &run.view.happenings {
-        if let What::Event(Event::LeaderElected { partition, .. }) = &happening.what {
-            elections.entry(partition).or_default().push(happening.at);
+    for cluster_event in &run.view.cluster_events {
+        if let ClusterEventKind::Event(Event::LeaderElected { partition, .. }) = &cluster_event.what {
+            elections.entry(partition).or_default().push(cluster_event.at);
         }
     }
     let of_brokers = run.faults.iter().filter(|fault| !brokers(fault).is_empty());
@@ -214,7 +214,7 @@ impl Known<'_> {
     fn of_fault(&self, fault: &FaultRecord, began: Instant, sends: &Sends<'_>) -> FaultRecovery {
         let Known { plan, run, .. } = *self;
         let topics = topics_reached(plan, run, fault);
-        let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+        let action = fault.planned(plan).map(|(_, injection)| &injection.action);
         let mut partitions = self.hit(fault, topics.as_deref(), began);
         if let Some(Action::Reassign { partition, .. }) = action
             && let Err(place) = partitions.binary_search(partition)
@@ -228,8 +228,10 @@ impl Known<'_> {
         let only_slows = action.is_some_and(Action::only_slows);
         let firing = &Firing { time: Span { start: began, end: until }, only_slows, sends };
         let brokers = set_apart(run, fault);
-        let detected = during(run, began, until).find_map(|happening| match &happening.what {
-            What::Event(Event::BrokerFenced { broker }) if brokers.contains(broker) => Some(happening.at),
+        let detected = during(run, began, until).find_map(|cluster_event| match &cluster_event.what {
+            ClusterEventKind::Event(Event::BrokerFenced { broker }) if brokers.contains(broker) => {
+                Some(cluster_event.at)
+            }
             _ => None,
         });
         let wanted = self.was_wanted(firing, &partitions, topics.as_deref());
@@ -386,10 +388,14 @@ fn isrs<'a>(plan: &Plan, run: &'a RunOutcome) -> Vec<Isr<'a>> {
         .iter()
         .filter_map(|topic| Some((&topic.name, usize::try_from(topic.replication).ok()?)))
         .collect();
-    let changes = run.view.happenings.iter().filter_map(|happening| match &happening.what {
-        What::Event(
+    let changes = run.view.cluster_events.iter().filter_map(|cluster_event| match &cluster_event.what {
+        ClusterEventKind::Event(
             Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
-        ) => Some((happening.at, partition, full.get(&partition.topic).is_none_or(|full| isr.len() < *full))),
+        ) => Some((
+            cluster_event.at,
+            partition,
+            full.get(&partition.topic).is_none_or(|full| isr.len() < *full),
+        )),
         _ => None,
     });
     changes.collect()

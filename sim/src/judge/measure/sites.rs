@@ -99,7 +99,7 @@ pub(super) fn first_write(site: &RunOutcome, table: &str, since: Instant) -> Opt
 /// The times that a fault has taken a site down.
 pub(super) fn outages<'r>(plan: &Plan, site: &str, run: &'r RunOutcome) -> Vec<(&'r FaultRecord, Instant)> {
     let is_of_site = |fault: &&FaultRecord| {
-        fault.planned(plan).is_some_and(|(_, strike)| strike.site_taken_down() == Some(site))
+        fault.planned(plan).is_some_and(|(_, injection)| injection.site_taken_down() == Some(site))
     };
     run.faults.iter().filter(is_of_site).filter_map(|fault| Some((fault, fault.began?))).collect()
 }
@@ -155,9 +155,9 @@ impl Across {
     fn add_failover(&mut self, plan: &Plan, table: &FailOver, sites: &[&RunOutcome]) {
         let (home, other) = (sites[table.from], sites[table.to]);
         let is_its = |fault: &&FaultRecord| {
-            fault.planned(plan).map(|(_, strike)| strike.as_written()).is_some_and(|strike| {
+            fault.planned(plan).map(|(_, injection)| injection.as_written()).is_some_and(|injection| {
                 let names_it = |target: &Target| matches!(target, Target::Producer(name) | Target::Consumer(name) if *name == table.table);
-                matches!(strike.action, Action::FailOver { .. }) && strike.targets.0.iter().any(names_it)
+                matches!(injection.action, Action::FailOver { .. }) && injection.targets.0.iter().any(names_it)
             })
         };
         let Some((began, fault)) =

@@ -9,7 +9,7 @@ use super::*;
 use crate::checker::sample::Sample;
 use crate::checker::transaction::sample::TransactionSample;
 use crate::evidence::history::{DIED, SendOutcome, TransactionEnd};
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 use crate::sample::{FAULT, finding, millis, orders, outcome, scenario, with_finding};
 
 fn measured(run: &RunOutcome) -> Measured {
@@ -112,21 +112,26 @@ fn the_setting_that_decides_how_long_an_outage_lasts_is_proved_by_what_happened(
     let setting = |plan: &Plan, run: &RunOutcome| measure(plan, run).outage_setting;
     assert_eq!(setting(&plan, &run).as_deref(), Some("broker.session.timeout.ms=9000"));
     // The same time without a fence: the leader stays, and waits for a replica that has fallen behind.
-    run.view.happenings.retain(|one| !matches!(one.what, What::Event(Event::BrokerFenced { .. })));
-    for happening in &mut run.view.happenings {
-        if let What::Event(Event::LeaderElected { partition, isr, .. }) = &happening.what
-            && happening.at == millis(17_000)
+    run.view
+        .cluster_events
+        .retain(|one| !matches!(one.what, ClusterEventKind::Event(Event::BrokerFenced { .. })));
+    for cluster_event in &mut run.view.cluster_events {
+        if let ClusterEventKind::Event(Event::LeaderElected { partition, isr, .. }) = &cluster_event.what
+            && cluster_event.at == millis(17_000)
         {
             let (partition, isr) = (partition.clone(), isr.clone());
-            happening.what =
-                What::Event(Event::IsrChanged { partition, isr, partition_epoch: PartitionEpoch(2) });
+            cluster_event.what = ClusterEventKind::Event(Event::IsrChanged {
+                partition,
+                isr,
+                partition_epoch: PartitionEpoch(2),
+            });
         }
     }
     assert_eq!(setting(&plan, &run), None, "it fell behind long before, or waited for something else");
     plan.cluster.config.replica_lag_time_max = Duration::from_secs(6);
     assert_eq!(setting(&plan, &run).as_deref(), Some("replica.lag.time.max.ms=6000"));
     // Nothing happened in the cluster: the client waited for an answer.
-    run.view.happenings.retain(|one| one.at < millis(11_000));
+    run.view.cluster_events.retain(|one| one.at < millis(11_000));
     plan.producers[0].config.request_timeout = Duration::from_secs(6);
     assert_eq!(setting(&plan, &run).as_deref(), Some("request.timeout.ms=6000"));
 }
@@ -166,14 +171,14 @@ fn what_the_isr_loses_again_after_another_fault_began_is_that_ones() {
     let full = |run: &RunOutcome| measured(run).recovery(&run.faults[0]).expect("it fired").isr_full;
     let mut run = outcome(1);
     run.faults[0].ended = Some(millis(30_000));
-    let joined = run.view.happenings.last().expect("the ISR is whole at 24 s").clone();
+    let joined = run.view.cluster_events.last().expect("the ISR is whole at 24 s").clone();
     for (at, members) in [(26_000, 2), (28_000, 3)] {
         let mut changed = joined.clone();
         changed.at = millis(at);
-        if let What::Event(Event::IsrChanged { isr, .. }) = &mut changed.what {
+        if let ClusterEventKind::Event(Event::IsrChanged { isr, .. }) = &mut changed.what {
             isr.truncate(members);
         }
-        run.view.happenings.push(changed);
+        run.view.cluster_events.push(changed);
     }
     assert_eq!(full(&run), Some(millis(28_000)));
     assert_eq!(full(&with_other_fault(&run, 25_000, 27_000)), Some(millis(24_000)));
@@ -192,12 +197,12 @@ fn send_elsewhere(run: &mut RunOutcome, number: usize) -> TopicPartition {
 fn send_to_another_it_led(run: &mut RunOutcome, number: usize) -> TopicPartition {
     let other = send_elsewhere(run, number);
     run.view.partitions.insert(other.clone(), run.view.partitions[&orders()].clone());
-    let mut elected = run.view.happenings[1].clone();
-    let What::Event(Event::LeaderElected { partition, .. }) = &mut elected.what else {
+    let mut elected = run.view.cluster_events[1].clone();
+    let ClusterEventKind::Event(Event::LeaderElected { partition, .. }) = &mut elected.what else {
         panic!("the first election");
     };
     *partition = other.clone();
-    run.view.happenings.insert(2, elected);
+    run.view.cluster_events.insert(2, elected);
     other
 }
 

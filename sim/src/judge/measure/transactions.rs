@@ -91,7 +91,7 @@ pub(super) fn unsent(
         let clients: Vec<String> = table.hosts().iter().map(|host| format!("client {host}")).collect();
         run.faults
             .iter()
-            .filter(|fault| !fault.planned(plan).is_some_and(|(_, strike)| strike.action.only_slows()))
+            .filter(|fault| !fault.planned(plan).is_some_and(|(_, injection)| injection.action.only_slows()))
             .any(|fault| fault.began.is_some() && fault.targets.iter().any(|one| clients.contains(one)))
     };
     let in_transactions = plan.producers.iter().filter(|table| {

@@ -120,11 +120,16 @@ fn sum_up(excuses: &[Option<Excuse>]) -> Verdict {
 fn fault_without_effect(plan: &Plan, run: &RunOutcome) -> Option<String> {
     let fired = || run.faults.iter().filter(|fault| fault.began.is_some());
     let struck = fired().filter(|fault| fault.struck != Some(0));
-    let effective: BTreeSet<_> = struck.map(|fault| (&fault.name, fault.strike)).collect();
-    let idle = fired().filter(|fault| !effective.contains(&(&fault.name, fault.strike)));
+    let effective: BTreeSet<_> = struck.map(|fault| (&fault.name, fault.injection)).collect();
+    let idle = fired().filter(|fault| !effective.contains(&(&fault.name, fault.injection)));
     let mut idle = idle.filter_map(|fault| Some((fault, fault.planned(plan)?)));
-    let (fault, (_, strike)) = idle.find(|(_, (planned, _))| !planned.optional)?;
-    Some(format!("fault {} ({}) affected no {}", fault.name, strike.action.name(), strike.action.counts()?))
+    let (fault, (_, injection)) = idle.find(|(_, (planned, _))| !planned.optional)?;
+    Some(format!(
+        "fault {} ({}) affected no {}",
+        fault.name,
+        injection.action.name(),
+        injection.action.counts()?
+    ))
 }
 
 fn clean(finished: &FinishedRun<'_>, run: &RunOutcome, finding: &Finding) -> Verdict {

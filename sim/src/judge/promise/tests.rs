@@ -11,7 +11,7 @@ use crate::checker::sample::{Sample, plan};
 use crate::checker::{Pending, Recovery, Violation};
 use crate::evidence::damage::DamageKind;
 use crate::evidence::history::SendOutcome;
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 
 const MANY_IN_FLIGHT: (&str, &str) = ("= 5, \"retries\" = 10", "= 5, \"retries\" = 10");
 const ONE_IN_FLIGHT: (&str, &str) = ("= 5, \"retries\" = 10", "= 1, \"retries\" = 10");
@@ -163,7 +163,7 @@ fn a_loss_of_what_was_acknowledged_after_an_unclean_election_is_broken() {
 fn a_loss_under_acks_all_after_a_plain_crash_is_broken() {
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::All, &[1, 2], &[1]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     sample.elect(2, 1, &[2]);
     assert_eq!(verdict(&sample, Guarantee::NoAckedRecordLost), Verdict::Broken);
 }
@@ -247,7 +247,7 @@ fn a_loss_by_the_last_known_leader_is_allowed_if_as_many_as_the_minimum_stopped_
         let mut sample = Sample::new();
         acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
         for broker in crashed {
-            sample.process(*broker, What::Crashed);
+            sample.process(*broker, ClusterEventKind::Crashed);
         }
         sample.power_cycle(1, 0);
         sample.elects_last_known(1, 1);
@@ -262,11 +262,11 @@ fn a_boot_that_died_before_it_had_the_replica_does_not_hide_the_power_loss_befor
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
     sample.power_cycle(1, 0);
-    sample.process(2, What::PowerLost);
+    sample.process(2, ClusterEventKind::PowerLost);
     sample.damage(2, &sample.segment(), DamageKind::Unflushed);
-    sample.process(2, What::Started);
-    sample.process(2, What::Crashed);
-    sample.process(2, What::Started);
+    sample.process(2, ClusterEventKind::Started);
+    sample.process(2, ClusterEventKind::Crashed);
+    sample.process(2, ClusterEventKind::Started);
     let (partition, end) = (sample.partition.clone(), Offset(0));
     sample.event(2, Event::Recovered { partition, end });
     sample.elects_last_known(1, 5);
@@ -354,8 +354,8 @@ fn a_loss_by_the_last_known_leader_whose_copy_rotted_names_the_rot() {
     let mut sample = Sample::new();
     disk_fault(&mut sample, "disk-corrupt", 1);
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
-    sample.process(1, What::Crashed);
-    sample.process(2, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
+    sample.process(2, ClusterEventKind::Crashed);
     let partition = sample.partition.clone();
     sample.event(1, Event::Recovered { partition, end: Offset(0) });
     sample.elects_last_known(1, 1);
@@ -456,7 +456,7 @@ fn a_fault_of_disks_that_changed_nothing_tests_nothing() {
 fn bytes_missing_after_a_plain_crash_excuse_nothing() {
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::All, &[1], &[1]);
-    sample.process(1, What::Crashed);
+    sample.process(1, ClusterEventKind::Crashed);
     let partition = sample.partition.clone();
     sample.event(1, Event::Recovered { partition, end: Offset(0) });
     sample.elects_last_known(1, 5);
@@ -693,7 +693,7 @@ fn a_record_that_compaction_may_have_removed_was_not_skipped() {
 
 #[test]
 fn each_election_of_a_last_known_leader_counts_for_the_record_that_was_there_then() {
-    let second_time = |other: What| {
+    let second_time = |other: ClusterEventKind| {
         let mut sample = Sample::new();
         sample.elect(1, 0, &[1, 2]);
         sample.append(1, 0, 0, 0, true);
@@ -707,8 +707,8 @@ fn each_election_of_a_last_known_leader_counts_for_the_record_that_was_there_the
         sample.elects_last_known(1, 2);
         event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
     };
-    assert_eq!(setting(&second_time(What::Crashed)), "log.flush.interval.messages (default)");
-    assert_eq!(second_time(What::Paused), Verdict::Broken);
+    assert_eq!(setting(&second_time(ClusterEventKind::Crashed)), "log.flush.interval.messages (default)");
+    assert_eq!(second_time(ClusterEventKind::Paused), Verdict::Broken);
 }
 
 #[test]
@@ -720,7 +720,7 @@ fn what_a_deposed_leader_wrote_later_is_not_what_the_last_known_leader_lost() {
         sample.high_watermark(1, 1);
         sample.append(3, 0, 0, 0, true);
         for broker in crashed {
-            sample.process(*broker, What::Crashed);
+            sample.process(*broker, ClusterEventKind::Crashed);
         }
         sample.power_cycle(1, 0);
         sample.elects_last_known(1, 2);
@@ -880,7 +880,7 @@ fn a_client_that_sends_more_than_its_quota_may_still_wait() {
 
 #[test]
 fn what_a_last_known_leader_lacked_counts_at_its_election_whoever_loses_it_later() {
-    let judged = |other: What, has_it_again: bool| {
+    let judged = |other: ClusterEventKind, has_it_again: bool| {
         let mut sample = Sample::new();
         acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
         sample.process(2, other);
@@ -897,14 +897,18 @@ fn what_a_last_known_leader_lacked_counts_at_its_election_whoever_loses_it_later
         sample.power_cycle(2, 0);
         event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
     };
-    assert_eq!(setting(&judged(What::Crashed, false)), "log.flush.interval.messages (default)");
-    assert_eq!(judged(What::Paused, false), Verdict::Broken, "the other was eligible");
-    assert_eq!(judged(What::Crashed, true), Verdict::Broken, "it lacked nothing when it was elected");
+    assert_eq!(setting(&judged(ClusterEventKind::Crashed, false)), "log.flush.interval.messages (default)");
+    assert_eq!(judged(ClusterEventKind::Paused, false), Verdict::Broken, "the other was eligible");
+    assert_eq!(
+        judged(ClusterEventKind::Crashed, true),
+        Verdict::Broken,
+        "it lacked nothing when it was elected"
+    );
 }
 
 #[test]
 fn a_replica_that_copied_a_compacted_log_counts_among_those_that_stopped_uncleanly() {
-    let judged = |copied: bool, third: What| {
+    let judged = |copied: bool, third: ClusterEventKind| {
         let mut sample = Sample::new();
         acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
         sample.append(1, 1, 1, 0, true);
@@ -918,9 +922,9 @@ fn a_replica_that_copied_a_compacted_log_counts_among_those_that_stopped_unclean
         sample.elects_last_known(1, 1);
         event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
     };
-    assert_eq!(setting(&judged(true, What::Crashed)), "log.flush.interval.messages (default)");
-    assert_eq!(judged(false, What::Crashed), Verdict::Broken, "it had not come so far");
-    assert_eq!(judged(true, What::Paused), Verdict::Broken, "it was eligible");
+    assert_eq!(setting(&judged(true, ClusterEventKind::Crashed)), "log.flush.interval.messages (default)");
+    assert_eq!(judged(false, ClusterEventKind::Crashed), Verdict::Broken, "it had not come so far");
+    assert_eq!(judged(true, ClusterEventKind::Paused), Verdict::Broken, "it was eligible");
 }
 
 #[test]
@@ -941,7 +945,7 @@ fn a_copy_goes_with_a_log_that_is_set_aside_for_a_rotten_topic_id() {
 
 #[test]
 fn a_broker_that_lost_files_after_a_clean_stop_is_trusted() {
-    let judged = |action: &str, stop: What, is_strict: bool| {
+    let judged = |action: &str, stop: ClusterEventKind, is_strict: bool| {
         let mut sample = Sample::new();
         if is_strict {
             sample.plan.protocol.last_resort = tribunal_engine::variant::LastResort::LongestLog;
@@ -949,15 +953,23 @@ fn a_broker_that_lost_files_after_a_clean_stop_is_trusted() {
         acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
         sample.process(1, stop);
         sample.fault(&format!("action = \"{action}\", target = \"broker 1\""), &[1], None);
-        sample.process(1, What::Started);
+        sample.process(1, ClusterEventKind::Started);
         sample.event(1, Event::Recovered { partition: sample.partition.clone(), end: Offset(0) });
         sample.elect_because(ElectionReason::EligibleReplicaReturned, 1, 1, &[1]);
         sample.judged(Guarantee::NoAckedRecordLost)
     };
-    assert_eq!(judged("cut-file", What::Stopped, false), "cut-file after a clean shutdown");
-    assert_eq!(judged("cut-file", What::Crashed, false), "Broken", "it was not eligible");
-    assert_eq!(judged("replace-disk", What::Stopped, false), "Broken", "the mark went with the disk");
-    assert_eq!(judged("cut-file", What::Stopped, true), "Broken", "this protocol checks the logs");
+    assert_eq!(judged("cut-file", ClusterEventKind::Stopped, false), "cut-file after a clean shutdown");
+    assert_eq!(judged("cut-file", ClusterEventKind::Crashed, false), "Broken", "it was not eligible");
+    assert_eq!(
+        judged("replace-disk", ClusterEventKind::Stopped, false),
+        "Broken",
+        "the mark went with the disk"
+    );
+    assert_eq!(
+        judged("cut-file", ClusterEventKind::Stopped, true),
+        "Broken",
+        "this protocol checks the logs"
+    );
 }
 
 #[test]
@@ -984,7 +996,7 @@ fn a_failed_fsync_that_the_broker_ignored_is_broken() {
         sample.plan.topics[0].config.log.flush_messages = 1;
         let failed = sample.tick();
         for broker in (1..=3).filter(|_| halts) {
-            [What::DiskFailed, What::Crashed, What::Started]
+            [ClusterEventKind::DiskFailed, ClusterEventKind::Crashed, ClusterEventKind::Started]
                 .into_iter()
                 .for_each(|what| sample.process(broker, what));
             sample.event(broker, Event::Recovered { partition: sample.partition.clone(), end: Offset::ZERO });
@@ -992,7 +1004,7 @@ fn a_failed_fsync_that_the_broker_ignored_is_broken() {
         acked_on(&mut sample, Acks::All, &[1, 2, 3], &[1, 2, 3]);
         sample.time_is(2_000);
         for broker in 1..=3 {
-            sample.process(broker, What::PowerLost);
+            sample.process(broker, ClusterEventKind::PowerLost);
             sample.damage(broker, &sample.segment(), DamageKind::FlushFailed(failed));
             sample.event(broker, Event::Recovered { partition: sample.partition.clone(), end: Offset::ZERO });
         }

@@ -13,15 +13,15 @@ use tribunal_scenario::action::Action;
 
 use super::Watched;
 use super::quiet::{recovery, recovery_of_clients};
-use crate::evidence::view::{Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 use crate::judge::state::State;
 
 /// A follower usually finds the end of what it shares with its leader in one truncation, or in two after quick elections.
 const TRUNCATIONS_MAX: u32 = 2;
 
 impl Watched<'_> {
-    fn happenings(&self) -> &[Happening] {
-        let all = &self.run.view.happenings;
+    fn cluster_events(&self) -> &[ClusterEvent] {
+        let all = &self.run.view.cluster_events;
         &all[..all.partition_point(|it| self.until.is_none_or(|until| it.at < until))]
     }
 
@@ -38,34 +38,36 @@ fn moment(at: Instant) -> String {
 
 pub(super) fn needless_election(site: &Watched<'_>) -> Option<String> {
     let (patience, mut state) = (recovery(site.plan), State::default());
-    site.happenings().iter().find_map(|happening| {
-        let what = match &happening.what {
-            What::Event(_) if !site.has_settled(happening.at, patience) => None,
-            What::Event(Event::BrokerFenced { broker }) => Some(format!("Broker {broker} was fenced")),
-            What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }) => {
+    site.cluster_events().iter().find_map(|cluster_event| {
+        let what = match &cluster_event.what {
+            ClusterEventKind::Event(_) if !site.has_settled(cluster_event.at, patience) => None,
+            ClusterEventKind::Event(Event::BrokerFenced { broker }) => {
+                Some(format!("Broker {broker} was fenced"))
+            }
+            ClusterEventKind::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }) => {
                 Some("The controllers elected a new leader".to_owned())
             }
-            What::Event(Event::LeaderElected { partition, reason, .. })
+            ClusterEventKind::Event(Event::LeaderElected { partition, reason, .. })
                 if !matches!(reason, ElectionReason::Created | ElectionReason::Preferred) =>
             {
                 Some(format!("The leader of {partition} changed"))
             }
-            What::Event(Event::IsrChanged { partition, isr, .. })
+            ClusterEventKind::Event(Event::IsrChanged { partition, isr, .. })
                 if state.partitions.get(partition).is_some_and(|before| isr.len() < before.isr.len()) =>
             {
                 Some(format!("The ISR of {partition} shrank"))
             }
             _ => None,
         };
-        state.take(happening);
-        Some(format!("{} at {}, although no fault was the cause.", what?, moment(happening.at)))
+        state.take(cluster_event);
+        Some(format!("{} at {}, although no fault was the cause.", what?, moment(cluster_event.at)))
     })
 }
 
 pub(super) fn needless_rebalance(site: &Watched<'_>) -> Option<String> {
     let (plan, broker) = (site.plan, &site.plan.cluster.config.group);
-    let mut strikes = plan.faults.iter().flat_map(|fault| &fault.strikes);
-    let grows = strikes.any(|strike| matches!(strike.action, Action::AddPartitions { .. }));
+    let mut injections = plan.faults.iter().flat_map(|fault| &fault.injections);
+    let grows = injections.any(|injection| matches!(injection.action, Action::AddPartitions { .. }));
     let consumers = plan.consumers.iter().map(|table| (&table.name, &table.config));
     consumers.chain(plan.streams.iter().map(|table| (&table.name, &table.consumer))).find_map(
         |(name, config)| {
@@ -96,8 +98,10 @@ pub(super) fn needless_rebalance(site: &Watched<'_>) -> Option<String> {
 
 pub(super) fn repeated_truncation(site: &Watched<'_>) -> Option<String> {
     let mut counts: BTreeMap<(NodeId, &TopicPartition), u32> = BTreeMap::new();
-    site.happenings().iter().find_map(|happening| {
-        let (What::Event(event), Some(node)) = (&happening.what, happening.node) else { return None };
+    site.cluster_events().iter().find_map(|cluster_event| {
+        let (ClusterEventKind::Event(event), Some(node)) = (&cluster_event.what, cluster_event.node) else {
+            return None;
+        };
         match event {
             Event::BecameFollower { partition, .. } => _ = counts.remove(&(node, partition)),
             // No event says when a broker follows a new leader of the metadata log.
@@ -107,7 +111,7 @@ pub(super) fn repeated_truncation(site: &Watched<'_>) -> Option<String> {
                 return (*count > TRUNCATIONS_MAX).then(|| {
                     format!(
                         "Broker {node} had truncated {partition} {count} times in one leader epoch by {}.",
-                        moment(happening.at)
+                        moment(cluster_event.at)
                     )
                 });
             }
@@ -120,21 +124,21 @@ pub(super) fn repeated_truncation(site: &Watched<'_>) -> Option<String> {
 pub(super) fn fenced_leader(site: &Watched<'_>) -> Option<String> {
     let mut state = State::default();
     // One decision of the controller unfences a broker and elects it, in any order of events.
-    site.happenings().chunk_by(|one, next| one.at == next.at).find_map(|instant| {
+    site.cluster_events().chunk_by(|one, next| one.at == next.at).find_map(|instant| {
         let mut before = state.fenced.clone();
-        for happening in instant {
-            if let What::Event(Event::BrokerUnfenced { broker }) = &happening.what {
+        for cluster_event in instant {
+            if let ClusterEventKind::Event(Event::BrokerUnfenced { broker }) = &cluster_event.what {
                 before.remove(broker);
             }
         }
-        instant.iter().for_each(|happening| state.take(happening));
-        instant.iter().find_map(|happening| match &happening.what {
-            What::Event(Event::LeaderElected { partition, leader: Some(leader), .. })
+        instant.iter().for_each(|cluster_event| state.take(cluster_event));
+        instant.iter().find_map(|cluster_event| match &cluster_event.what {
+            ClusterEventKind::Event(Event::LeaderElected { partition, leader: Some(leader), .. })
                 if before.contains(leader) =>
             {
                 Some(format!(
                     "Broker {leader} was elected leader of {partition} at {} while it was fenced.",
-                    moment(happening.at)
+                    moment(cluster_event.at)
                 ))
             }
             _ => None,
@@ -144,7 +148,7 @@ pub(super) fn fenced_leader(site: &Watched<'_>) -> Option<String> {
 
 pub(super) fn sequence_gap(site: &Watched<'_>) -> Option<String> {
     // A broker that has forgotten a producer accepts any sequence number.
-    let remembers = site.run.end().since(Instant::START) + site.plan.leeway.clock
+    let remembers = site.run.end().since(Instant::START) + site.plan.tolerance.clock
         < site.plan.cluster.config.producer_id_expiration;
     let is_whole = |partition: &TopicPartition| {
         site.run

@@ -42,7 +42,7 @@ pub(super) fn permitted_harm(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
             && entry.permit.as_ref().is_some_and(|permit| permit.why != Why::Passes)
     });
     let of_disks = run.faults.iter().filter(|fault| {
-        let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+        let action = fault.planned(plan).map(|(_, injection)| &injection.action);
         action.is_some_and(|action| matches!(action, Action::Disk(_)) && action.hardware() != Hardware::Legal)
     });
     let is_tight = plan.tight_limits().iter().any(|limit| limit.reached == Reached::Always);
@@ -56,8 +56,8 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, until: Option<Instant>) -> Vec<Q
     let only_keeps_down = |fault: &FaultRecord| {
         let is_node = |target: &String| target.starts_with("broker ") || target.starts_with("controller ");
         fault.targets.iter().all(is_node)
-            && fault.planned(plan).is_some_and(|(_, strike)| {
-                matches!(strike.action, Action::Crash | Action::PowerLoss) && strike.stagger.is_none()
+            && fault.planned(plan).is_some_and(|(_, injection)| {
+                matches!(injection.action, Action::Crash | Action::PowerLoss) && injection.stagger.is_none()
             })
     };
     // When the numbers of the two kinds of faults change, and by how much.
@@ -105,7 +105,7 @@ pub(super) fn recovery(plan: &Plan) -> Duration {
         + broker.replica_lag_time_max * 3 / 2
         + request
         + plan.round_trip() * ROUND_TRIPS
-        + plan.leeway.wait
+        + plan.tolerance.wait
         + SLACK
 }
 
@@ -114,6 +114,6 @@ pub(super) fn recovery_of_clients(plan: &Plan) -> Duration {
     let transactional = plan.writers().filter(|writer| plan.first_transactional_id(writer.name).is_some());
     let timeout = transactional.map(|writer| writer.config.transaction_timeout).max();
     let aborted =
-        |timeout| timeout + plan.cluster.config.transaction.abort_timed_out_interval + plan.leeway.clock;
+        |timeout| timeout + plan.cluster.config.transaction.abort_timed_out_interval + plan.tolerance.clock;
     recovery(plan) + timeout.map_or(Duration::ZERO, aborted)
 }

@@ -134,10 +134,10 @@ pub(super) fn of_reads(site: &Watched<'_>) -> Option<String> {
 
 pub(super) fn of_replicas(site: &Watched<'_>) -> Option<String> {
     let (plan, patience) = (site.plan, recovery(site.plan));
-    let strikes = || plan.faults.iter().flat_map(|fault| &fault.strikes);
+    let injections = || plan.faults.iter().flat_map(|fault| &fault.injections);
     let wanted = |partition: &TopicPartition| {
         let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
-        let reassigned = strikes().filter_map(|strike| match &strike.action {
+        let reassigned = injections().filter_map(|injection| match &injection.action {
             Action::Reassign { partition: its, replicas } if its == partition => Some(replicas.len()),
             _ => None,
         });

@@ -11,7 +11,7 @@ use tribunal_engine::record::batches;
 
 use super::*;
 use crate::evidence::history::{Send, SendOutcome};
-use crate::evidence::view::{Happening, Rebalance, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, Rebalance};
 use crate::judge::measure::{Span, measure};
 use crate::sample::orders;
 
@@ -69,11 +69,11 @@ impl Case {
 
     fn happens(&mut self, seconds: u64, event: Event) {
         let at = self.at(seconds);
-        let place = self.run.view.happenings.partition_point(|it| it.at <= at);
+        let place = self.run.view.cluster_events.partition_point(|it| it.at <= at);
         self.run
             .view
-            .happenings
-            .insert(place, Happening { at, node: Some(NodeId(1)), what: What::Event(event) });
+            .cluster_events
+            .insert(place, ClusterEvent { at, node: Some(NodeId(1)), what: ClusterEventKind::Event(event) });
     }
 
     fn sends(&mut self, from: u64, to: u64) -> impl Iterator<Item = &mut Send> {
@@ -140,10 +140,9 @@ fn a_consumer_that_gets_nothing_stalls() {
 fn a_replica_that_does_not_rejoin_stalls() {
     let mut case = Case::new();
     let restarted = case.at(5);
-    case.run
-        .view
-        .happenings
-        .retain(|it| it.at < restarted || !matches!(it.what, What::Event(Event::IsrChanged { .. })));
+    case.run.view.cluster_events.retain(|it| {
+        it.at < restarted || !matches!(it.what, ClusterEventKind::Event(Event::IsrChanged { .. }))
+    });
     assert_eq!(case.reported(), ["replica-stall"]);
 }
 

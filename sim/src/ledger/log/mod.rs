@@ -14,7 +14,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
 
-use super::entry::{Book, Entry, EntryId, Harm, Lack, Scope, Takeover};
+use super::entry::{Entry, EntryId, Harm, Lack, OpenLedger, Scope, Takeover};
 use super::facts::{Absence, Facts, Obstacle};
 use super::places::Places;
 use super::replica::Replica;
@@ -42,7 +42,7 @@ struct Decided {
 
 /// The end of a leader's term. The leader may not know of it yet, and go on.
 #[derive(Debug)]
-struct Deposition {
+struct LeadershipEnd {
     absence: Absence,
     takeover: Takeover,
     origin: Option<(NodeId, Instant)>,
@@ -69,7 +69,7 @@ pub(super) struct Log {
     was_unclean: bool,
     /// When the process of the latest leader ended.
     leader_stopped: Option<Instant>,
-    deposed: BTreeMap<LeaderEpoch, Deposition>,
+    deposed: BTreeMap<LeaderEpoch, LeadershipEnd>,
     /// The epoch of the last record of the log that a broker is reading back.
     last_epoch: Option<(NodeId, LeaderEpoch)>,
     obstacle: Option<(EntryId, (Obstacle, Lack))>,
@@ -116,12 +116,12 @@ impl Log {
         self.replicas.entry(node).or_default()
     }
 
-    fn write<'b>(&self, book: &'b mut Book, at: Instant, harm: Harm, facts: Facts) -> &'b mut Entry {
+    fn write<'b>(&self, book: &'b mut OpenLedger, at: Instant, harm: Harm, facts: Facts) -> &'b mut Entry {
         book.write(at, Scope::Log(self.name.clone()), harm, facts)
     }
 
     /// Takes an event of this partition. True if it may have changed whether the log works.
-    pub(super) fn hear(&mut self, book: &mut Book, at: Instant, node: NodeId, event: &Event) -> bool {
+    pub(super) fn hear(&mut self, book: &mut OpenLedger, at: Instant, node: NodeId, event: &Event) -> bool {
         match event {
             Event::Appended { batch, as_leader, .. } => self.append(book, at, node, batch, *as_leader),
             Event::HighWatermark { high_watermark, .. } => {
@@ -145,7 +145,7 @@ impl Log {
         false
     }
 
-    fn hear_of_roles(&mut self, book: &mut Book, at: Instant, node: NodeId, event: &Event) -> bool {
+    fn hear_of_roles(&mut self, book: &mut OpenLedger, at: Instant, node: NodeId, event: &Event) -> bool {
         match event {
             Event::LeaderElected { leader, epoch, isr, reason, .. } => {
                 self.decided.leader = *leader;
@@ -215,7 +215,7 @@ impl Log {
         }
     }
 
-    fn append(&mut self, book: &mut Book, at: Instant, node: NodeId, batch: &BatchId, as_leader: bool) {
+    fn append(&mut self, book: &mut OpenLedger, at: Instant, node: NodeId, batch: &BatchId, as_leader: bool) {
         let offsets = batch.base..batch.last.next();
         if as_leader && batch.epoch == self.truth.leads && batch.base < self.truth.end {
             self.take_over(book, at, Takeover { leader: node, epoch: batch.epoch, end: batch.base });
@@ -234,7 +234,14 @@ impl Log {
     }
 
     /// A leader treats its records before `end` as committed.
-    fn commit(&mut self, book: &mut Book, at: Instant, node: NodeId, end: Offset, has_acknowledged: bool) {
+    fn commit(
+        &mut self,
+        book: &mut OpenLedger,
+        at: Instant,
+        node: NodeId,
+        end: Offset,
+        has_acknowledged: bool,
+    ) {
         let Some((replica, epoch)) = self.replicas.get(&node).and_then(|it| Some((it, it.leads?))) else {
             return;
         };
@@ -258,7 +265,7 @@ impl Log {
     }
 
     /// A leader may take a batch for the retry of one that it has kept below the log start offset, and that the true log never had.
-    fn compare_retry(&mut self, book: &mut Book, at: Instant, node: NodeId, offsets: Range<Offset>) {
+    fn compare_retry(&mut self, book: &mut OpenLedger, at: Instant, node: NodeId, offsets: Range<Offset>) {
         if self.truth.deleted <= offsets.start {
             return;
         }
@@ -274,7 +281,7 @@ impl Log {
     /// A deposed leader has written records, or committed them. All that it does of each kind is one entry.
     fn note_deposed(
         &mut self,
-        book: &mut Book,
+        book: &mut OpenLedger,
         at: Instant,
         epoch: LeaderEpoch,
         places: Places,
@@ -316,7 +323,7 @@ impl Log {
     /// A log came back with a later start. With `looks_deleted` its broker has not noticed.
     pub(super) fn lose_start(
         &mut self,
-        book: &mut Book,
+        book: &mut OpenLedger,
         at: Instant,
         node: NodeId,
         start: Offset,
@@ -337,14 +344,20 @@ impl Log {
     }
 
     /// Notes the damage that readers and followers get from a leader from now on.
-    fn serve(&mut self, book: &mut Book, at: Instant, node: NodeId) {
+    fn serve(&mut self, book: &mut OpenLedger, at: Instant, node: NodeId) {
         for (kind, role, since) in self.replica(node).serve() {
             let harm = Harm::Corrupted { node, is_index: role == FileRole::AbortedIndex, is_served: true };
             self.write(book, at, harm, Facts::Damage(kind)).origin = Some((node, since));
         }
     }
 
-    pub(super) fn take_damage(&mut self, book: &mut Book, damage: &Damage, kind: DamageKind, role: FileRole) {
+    pub(super) fn take_damage(
+        &mut self,
+        book: &mut OpenLedger,
+        damage: &Damage,
+        kind: DamageKind,
+        role: FileRole,
+    ) {
         let (at, node) = (damage.at, damage.node);
         let Some(replica) = self.replicas.get_mut(&node) else { return };
         replica.take_damage(damage, kind, role);

@@ -4,7 +4,7 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use crate::ledger::entry::{Book, Harm, Lack};
+use crate::ledger::entry::{Harm, Lack, OpenLedger};
 use crate::ledger::facts::{Facts, Obstacle};
 use crate::ledger::replica::Replica;
 
@@ -12,7 +12,7 @@ use super::{Halted, Log};
 
 impl Log {
     /// Begins or ends an entry if the obstacle has changed.
-    pub(in crate::ledger) fn note_obstacle(&mut self, book: &mut Book, at: Instant, halted: &Halted) {
+    pub(in crate::ledger) fn note_obstacle(&mut self, book: &mut OpenLedger, at: Instant, halted: &Halted) {
         let now = self.obstacle(halted);
         if self.obstacle.as_ref().map(|(_, before)| before) == now.as_ref() {
             return;

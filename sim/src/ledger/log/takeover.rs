@@ -7,15 +7,15 @@ use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use crate::ledger::entry::{Book, Harm, Takeover};
+use crate::ledger::entry::{Harm, OpenLedger, Takeover};
 use crate::ledger::facts::{Absence, Facts};
 use crate::ledger::places::Place;
 use crate::ledger::true_log::Branch;
 
-use super::{Deposition, Log};
+use super::{LeadershipEnd, Log};
 
 impl Log {
-    pub(super) fn take_over(&mut self, book: &mut Book, at: Instant, takeover: Takeover) {
+    pub(super) fn take_over(&mut self, book: &mut OpenLedger, at: Instant, takeover: Takeover) {
         let Takeover { leader, epoch, end } = takeover;
         let replica = self.replica(leader);
         replica.cut(end);
@@ -27,7 +27,7 @@ impl Log {
                 .records
                 .first_difference(&self.truth.records, self.truth.deleted)
                 .unwrap_or(end);
-            let deposition = Deposition {
+            let deposition = LeadershipEnd {
                 committed: parts.min(self.truth.committed),
                 ..self.deposition(at, takeover, end)
             };
@@ -64,7 +64,7 @@ impl Log {
     }
 
     /// Where a leader's log parts from the true log, and from where on its records count.
-    fn parting(&mut self, book: &mut Book, at: Instant, takeover: Takeover) -> (Offset, Offset) {
+    fn parting(&mut self, book: &mut OpenLedger, at: Instant, takeover: Takeover) -> (Offset, Offset) {
         let (replica, truth) = (&self.replicas[&takeover.leader], &self.truth);
         let parts = |from: Offset| {
             replica.records.first_difference(&truth.records, from).unwrap_or(takeover.end.min(truth.end))
@@ -80,7 +80,13 @@ impl Log {
     }
 
     /// Notes the records before the start of a leader's log that nobody has deleted.
-    pub(super) fn compare_start(&mut self, book: &mut Book, at: Instant, takeover: Takeover, parts: Offset) {
+    pub(super) fn compare_start(
+        &mut self,
+        book: &mut OpenLedger,
+        at: Instant,
+        takeover: Takeover,
+        parts: Offset,
+    ) {
         let (from, committed) = (self.truth.deleted, self.truth.committed);
         let start = self.replica(takeover.leader).start.min(parts);
         if from < start {
@@ -95,7 +101,7 @@ impl Log {
     /// Writes an entry that takes these offsets out of the true log.
     fn take(
         &mut self,
-        book: &mut Book,
+        book: &mut OpenLedger,
         at: Instant,
         takeover: Takeover,
         offsets: Range<Offset>,
@@ -150,9 +156,9 @@ impl Log {
         Some((leader, self.leader_stopped.map_or(replaced, |stopped| stopped.min(replaced))))
     }
 
-    fn deposition(&self, at: Instant, takeover: Takeover, parts: Offset) -> Deposition {
+    fn deposition(&self, at: Instant, takeover: Takeover, parts: Offset) -> LeadershipEnd {
         let absence = self.absence(takeover, parts.max(self.truth.committed));
         let (origin, committed) = (self.origin(at), self.truth.committed);
-        Deposition { absence, takeover, origin, committed, dropped: None, forked: None }
+        LeadershipEnd { absence, takeover, origin, committed, dropped: None, forked: None }
     }
 }

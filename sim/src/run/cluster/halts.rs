@@ -17,7 +17,7 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_runtime::{DiskFaultId, HostId, SimClock, SimDisk, SimNetwork, SimPlatform, SimSpawner};
 
 use super::{Cluster, Host, World as _};
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 
 /// How long a process is down whose disk had failed and is sound again, before it is started.
 const START_AGAIN_AFTER: Duration = Duration::from_secs(1);
@@ -87,7 +87,7 @@ impl Cluster {
         if !Cluster::is_up(self, id) {
             return;
         }
-        self.note(Some(node), What::DiskFailed);
+        self.note(Some(node), ClusterEventKind::DiskFailed);
         self.crash(&host);
         // Who was asked to stop stays down until the one who asked wants it back.
         let wanted = self.shutdowns.contains_key(&node);

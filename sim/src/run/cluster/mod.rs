@@ -49,7 +49,7 @@ pub use world::{DiskFault, Host, NetworkFault, World};
 pub(in crate::run) use self::sampler::Sampler;
 use crate::evidence::fault::Hits;
 use crate::evidence::traffic::RackTraffic;
-use crate::evidence::view::{Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 use crate::run::workload::Members;
 
 /// Port every broker listens on; hosts have names of their own.
@@ -296,7 +296,7 @@ impl Cluster {
             // One whose disk failed while it stopped has not stopped in good order.
             if self.is_up(self.nodes[&node]) {
                 self.simulation.exit(self.nodes[&node]);
-                self.note(Some(node), What::Stopped);
+                self.note(Some(node), ClusterEventKind::Stopped);
             }
         }
         for client in self.ended.take() {
@@ -358,7 +358,7 @@ impl Cluster {
     }
 
     /// Writes down what the scenario does.
-    pub fn note_fault(&self, what: What) {
+    pub fn note_fault(&self, what: ClusterEventKind) {
         self.tell_other_sites(&what);
         self.note(None, what);
     }
@@ -368,8 +368,8 @@ impl Cluster {
         self.recorder.take_hits(note);
     }
 
-    fn note(&self, node: Option<NodeId>, what: What) {
-        self.recorder.take(&Happening { at: self.now(), node, what });
+    fn note(&self, node: Option<NodeId>, what: ClusterEventKind) {
+        self.recorder.take(&ClusterEvent { at: self.now(), node, what });
     }
 
     /// The directory of a replica's log on its broker's disk.
@@ -384,15 +384,20 @@ impl Cluster {
         let platform = self.simulation.platform(host);
         let (recorder, told) = (self.recorder.clone(), self.told.clone());
         let (end, halt) = (self.tells(&self.stopped, node), self.tells(&self.halted, node));
-        let mut strikes = self.plan.faults.iter().flat_map(|fault| &fault.strikes);
-        let interceptor = strikes.any(|strike| matches!(strike.action, Action::Requests(_))).then(|| {
-            Rc::new(AtBroker { faults: self.requests.clone(), broker: node, clock: platform.clock().clone() })
-        });
+        let mut injections = self.plan.faults.iter().flat_map(|fault| &fault.injections);
+        let interceptor =
+            injections.any(|injection| matches!(injection.action, Action::Requests(_))).then(|| {
+                Rc::new(AtBroker {
+                    faults: self.requests.clone(),
+                    broker: node,
+                    clock: platform.clock().clone(),
+                })
+            });
         let observer = Rc::new(
             Witness::new(recorder, self.handle(), host, node, told, halt.clone())
                 .with(interceptor, self.sampler()),
         );
-        self.note(Some(node), What::Started);
+        self.note(Some(node), ClusterEventKind::Started);
         let (broker_stops, controller_stops) = (ShutdownSignal::new(), ShutdownSignal::new());
         let (is_broker, is_controller) = self.roles(node);
         self.shutdowns.insert(node, if is_broker { broker_stops.clone() } else { controller_stops.clone() });

@@ -12,7 +12,7 @@ use tribunal_scenario::plan::Alteration;
 use crate::checker::Checker;
 use crate::evidence::damage::Damage;
 use crate::evidence::fault::Hits;
-use crate::evidence::view::{ClusterView, Happening, Rot, What, is_internal};
+use crate::evidence::view::{BitFlip, ClusterEvent, ClusterEventKind, ClusterView, is_internal};
 use crate::ledger::Listener;
 
 /// The record of a run. Shared by everybody who has something to say.
@@ -61,23 +61,23 @@ impl Recorder {
     }
 
     /// Takes a happening; true if a state somebody waits for may have been reached.
-    pub fn take(&self, happening: &Happening) -> bool {
-        let decisive = self.watched.get() && changes_state(&happening.what);
+    pub fn take(&self, cluster_event: &ClusterEvent) -> bool {
+        let decisive = self.watched.get() && changes_state(&cluster_event.what);
         let mut view = self.view.borrow_mut();
-        view.take(happening);
-        self.tell(|listener| listener.hear(happening));
-        if matches!(&happening.what, What::Event(event) if is_internal(event)) {
+        view.take(cluster_event);
+        self.tell(|listener| listener.hear(cluster_event));
+        if matches!(&cluster_event.what, ClusterEventKind::Event(event) if is_internal(event)) {
             // Checkers judge the topics of the scenario.
             return decisive;
         }
         for checker in self.checkers.borrow_mut().iter_mut() {
-            checker.on_happening(&view, happening);
+            checker.on_happening(&view, cluster_event);
         }
         decisive
     }
 
     /// Notes where a bit has rotted.
-    pub(super) fn take_rot(&self, rot: Rot) {
+    pub(super) fn take_rot(&self, rot: BitFlip) {
         self.view.borrow_mut().rot.push(rot);
     }
 
@@ -111,9 +111,9 @@ impl Recorder {
     }
 }
 
-fn changes_state(what: &What) -> bool {
+fn changes_state(what: &ClusterEventKind) -> bool {
     match what {
-        What::Event(event) => matches!(
+        ClusterEventKind::Event(event) => matches!(
             event,
             Event::Appended { .. }
                 | Event::Acknowledged { .. }

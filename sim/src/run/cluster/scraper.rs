@@ -6,7 +6,7 @@ use tribunal_alerts::Scrapes;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::metrics::Snapshot;
 
-use crate::evidence::view::{ClusterView, Phase, What};
+use crate::evidence::view::{ClusterEventKind, ClusterView, Phase};
 
 #[derive(Debug, Default)]
 pub(super) struct Scraper {
@@ -37,19 +37,24 @@ impl Scraper {
     }
 
     pub(super) fn scrape(&mut self, at_ns: u64, interval_ns: u64, view: &ClusterView) {
-        for happening in &view.happenings[self.read..] {
-            match (&happening.what, happening.node) {
-                (What::Phase(Phase::Load), _) => self.has_begun = true,
-                (What::Crashed | What::Stopped | What::PowerLost, Some(node)) => {
+        for cluster_event in &view.cluster_events[self.read..] {
+            match (&cluster_event.what, cluster_event.node) {
+                (ClusterEventKind::Phase(Phase::Load), _) => self.has_begun = true,
+                (
+                    ClusterEventKind::Crashed | ClusterEventKind::Stopped | ClusterEventKind::PowerLost,
+                    Some(node),
+                ) => {
                     self.silent.insert(node);
                     self.latest.entry(node).and_modify(|roles| *roles = [None, None]);
                 }
-                (What::Paused, Some(node)) => drop(self.silent.insert(node)),
-                (What::Started | What::Resumed, Some(node)) => drop(self.silent.remove(&node)),
+                (ClusterEventKind::Paused, Some(node)) => drop(self.silent.insert(node)),
+                (ClusterEventKind::Started | ClusterEventKind::Resumed, Some(node)) => {
+                    self.silent.remove(&node);
+                }
                 _ => {}
             }
         }
-        self.read = view.happenings.len();
+        self.read = view.cluster_events.len();
         if self.has_begun {
             let is_up = |node: &NodeId| !self.silent.contains(node);
             let answers = self

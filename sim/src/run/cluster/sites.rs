@@ -13,7 +13,7 @@ use tribunal_scenario::plan::OnPowerLoss;
 
 use super::machines::{self, Machines};
 use super::{CONTROLLER_PORT, Cluster, Host, NetworkFault, PORT, Recorder, World as _, host_name, models};
-use crate::evidence::view::What;
+use crate::evidence::view::ClusterEventKind;
 
 /// What a machine of a site is called in the simulation.
 pub(super) fn in_site(plan: &Plan, host: &str) -> String {
@@ -102,17 +102,21 @@ impl Cluster {
     }
 
     /// Other sites hear when a fault begins and ends. To them, its targets are not their own machines.
-    pub(super) fn tell_other_sites(&self, what: &What) {
+    pub(super) fn tell_other_sites(&self, what: &ClusterEventKind) {
         for other in &self.others {
             match what {
-                What::FaultBegan { fault, action, targets } => {
+                ClusterEventKind::FaultBegan { fault, action, targets } => {
                     let targets = seen_from_elsewhere(self.plan.sites.name(), targets);
                     other.note(
                         None,
-                        What::FaultBegan { fault: fault.clone(), action: action.clone(), targets },
+                        ClusterEventKind::FaultBegan {
+                            fault: fault.clone(),
+                            action: action.clone(),
+                            targets,
+                        },
                     );
                 }
-                What::FaultEnded { .. } => other.note(None, what.clone()),
+                ClusterEventKind::FaultEnded { .. } => other.note(None, what.clone()),
                 _ => {}
             }
         }

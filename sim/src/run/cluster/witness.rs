@@ -15,7 +15,7 @@ use tribunal_runtime::{HostId, SimHandle};
 
 use super::requests::AtBroker;
 use super::{Recorder, Sampler};
-use crate::evidence::view::{Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 
 /// The observer of one machine.
 pub(super) struct Witness {
@@ -80,9 +80,12 @@ impl Witness {
         if self.is_repeated(event) {
             return;
         }
-        let happening =
-            Happening { at: self.handle.now(), node: Some(self.node), what: What::Event(event.clone()) };
-        if self.recorder.take(&happening) {
+        let cluster_event = ClusterEvent {
+            at: self.handle.now(),
+            node: Some(self.node),
+            what: ClusterEventKind::Event(event.clone()),
+        };
+        if self.recorder.take(&cluster_event) {
             self.handle.request_attention();
         }
         // No other task runs before the process ends: what it wanted to send stays with it.

@@ -15,7 +15,7 @@ use tribunal_scenario::plan::{ConsumerPlan, OnPowerLoss, StreamPlan};
 use super::sites::direction;
 use super::{Cluster, host_name, models};
 use crate::evidence::damage::DamageKind;
-use crate::evidence::view::{ClusterView, Rot, What};
+use crate::evidence::view::{BitFlip, ClusterEventKind, ClusterView};
 use crate::run::workload::SlowWork;
 
 /// How long a broker that is asked to stop waits for the controller's leave: the grace period of an orchestrator.
@@ -147,11 +147,11 @@ impl Cluster {
     pub(super) fn lose_power(&mut self, host: &Host, model: OnPowerLoss) {
         self.forget_return(host);
         self.simulation.power_loss(self.host_id(host), models::power_loss(model));
-        self.note_host(host, What::PowerLost);
+        self.note_host(host, ClusterEventKind::PowerLost);
         self.report_losses(host, self.host_id(host), None);
     }
 
-    fn note_host(&self, host: &Host, what: What) {
+    fn note_host(&self, host: &Host, what: ClusterEventKind) {
         if let Host::Node(node) = host {
             self.note(Some(*node), what);
         }
@@ -189,7 +189,7 @@ impl World for Cluster {
     fn crash(&mut self, host: &Host) {
         self.forget_return(host);
         self.simulation.crash(self.host_id(host));
-        self.note_host(host, What::Crashed);
+        self.note_host(host, ClusterEventKind::Crashed);
     }
 
     fn stop(&mut self, host: &Host) {
@@ -287,12 +287,12 @@ impl World for Cluster {
 
     fn pause(&mut self, host: &Host) {
         self.simulation.pause(self.host_id(host));
-        self.note_host(host, What::Paused);
+        self.note_host(host, ClusterEventKind::Paused);
     }
 
     fn resume(&mut self, host: &Host) {
         self.simulation.resume(self.host_id(host));
-        self.note_host(host, What::Resumed);
+        self.note_host(host, ClusterEventKind::Resumed);
     }
 
     fn partition(&mut self, from: &[Host], to: &[Host], cut: Cut) -> NetworkFault {
@@ -332,7 +332,7 @@ impl World for Cluster {
                     broken.struck += 1;
                     self.report_files(machine, [file.clone()], DamageKind::Corrupted);
                     if let Host::Node(node) = machine {
-                        self.recorder.take_rot(Rot { at: self.now(), node: *node, file });
+                        self.recorder.take_rot(BitFlip { at: self.now(), node: *node, file });
                     }
                 }
             } else if let Some(kind) = models::disk_fault(fault.kind) {

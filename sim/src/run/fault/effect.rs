@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use tribunal_engine::rng::Rng;
 use tribunal_scenario::action::Action;
-use tribunal_scenario::plan::Strike;
+use tribunal_scenario::plan::Injection;
 use tribunal_scenario::target::Target;
 
 use super::holds::Holds;
@@ -53,8 +53,13 @@ impl Held {
 }
 
 /// Strikes the process of a machine; `None` if the action is about something else, which [`begin`] does.
-pub(super) fn strike(strike: &Strike, host: &Host, cluster: &mut Cluster, holds: &mut Holds) -> Option<Held> {
-    let action = &strike.action;
+pub(super) fn injection(
+    injection: &Injection,
+    host: &Host,
+    cluster: &mut Cluster,
+    holds: &mut Holds,
+) -> Option<Held> {
+    let action = &injection.action;
     let held = match action {
         Action::Crash | Action::PowerLoss | Action::LoseFiles(_) => Held::Down,
         Action::Restart => Held::Stopping,
@@ -76,14 +81,14 @@ pub(super) fn strike(strike: &Strike, host: &Host, cluster: &mut Cluster, holds:
         | Action::SlowCpu { .. }
         | Action::Elsewhere { .. } => return None,
     };
-    cluster.reconfigure(host, &strike.config);
+    cluster.reconfigure(host, &injection.config);
     match held {
         Held::Paused => holds.pause(host, cluster),
         Held::Leaving => cluster.stop(host),
         Held::Down | Held::Stopping => {
             holds.take_down(host);
             match action {
-                Action::PowerLoss if strike.site_lost().is_some() => cluster.lose_with_its_site(host),
+                Action::PowerLoss if injection.site_lost().is_some() => cluster.lose_with_its_site(host),
                 Action::PowerLoss => cluster.power_loss(host),
                 Action::LoseFiles(loss) => cluster.lose_files(host, loss),
                 _ if held == Held::Stopping => cluster.stop(host),
@@ -96,30 +101,32 @@ pub(super) fn strike(strike: &Strike, host: &Host, cluster: &mut Cluster, holds:
 
 /// Strikes all targets at once; who they are, and what to take back. Nobody: it did not happen.
 pub(super) fn begin(
-    strike: &Strike,
+    injection: &Injection,
     rng: &mut Rng,
     cluster: &mut Cluster,
     holds: &mut Holds,
 ) -> (Vec<Host>, Undo) {
     let nobody = || (Vec::new(), Undo::Nothing);
-    if let Some(fault) = cluster.disturb_wan(&strike.action) {
+    if let Some(fault) = cluster.disturb_wan(&injection.action) {
         return (Vec::new(), Undo::Wan(fault));
     }
-    if let Action::FailOver { to } = &strike.action {
-        return (fail_over(strike, to, rng, cluster, holds), Undo::Process(Held::Leaving));
+    if let Action::FailOver { to } = &injection.action {
+        return (fail_over(injection, to, rng, cluster, holds), Undo::Process(Held::Leaving));
     }
-    let mut hits = match &strike.action {
-        Action::Add => newcomers(strike, cluster),
-        _ => resolve(&strike.targets, cluster, rng),
+    let mut hits = match &injection.action {
+        Action::Add => newcomers(injection, cluster),
+        _ => resolve(&injection.targets, cluster, rng),
     };
     // A client that does not run cannot be hit, and is not started because of it.
-    hits.retain(|host| matches!(host, Host::Node(_)) || strike.action == Action::Add || cluster.is_up(host));
-    hits.retain(|host| can_be_hit(&strike.action, host));
+    hits.retain(|host| {
+        matches!(host, Host::Node(_)) || injection.action == Action::Add || cluster.is_up(host)
+    });
+    hits.retain(|host| can_be_hit(&injection.action, host));
     let mut change_speed = |speed: Speed| {
         hits.iter().for_each(|host| cluster.set_speed(host, speed, true));
         Undo::Speed(speed)
     };
-    let undo = match &strike.action {
+    let undo = match &injection.action {
         Action::ClockJump { millis } => change_speed(Speed::Jump(*millis)),
         Action::ClockDrift { ppm } => change_speed(Speed::Drift(*ppm)),
         Action::SlowCpu { factor } => change_speed(Speed::Slowdown(*factor)),
@@ -168,7 +175,7 @@ pub(super) fn begin(
                 return nobody();
             }
             hits = a.iter().chain(&b).cloned().collect();
-            let fault = match &strike.action {
+            let fault = match &injection.action {
                 Action::SlowLink { latency, .. } => cluster.slow_link(&a, &b, *latency),
                 _ => cluster.stall_connections(&a, &b),
             };
@@ -190,7 +197,7 @@ pub(super) fn begin(
             Undo::Operation(workload::elect_preferred(cluster, partition))
         }
         _ => {
-            let held = hits.iter().map(|host| self::strike(strike, host, cluster, holds));
+            let held = hits.iter().map(|host| self::injection(injection, host, cluster, holds));
             held.last().map_or(Undo::Nothing, |held| {
                 Undo::Process(held.expect("what has no arm here is done to a process"))
             })
@@ -201,18 +208,18 @@ pub(super) fn begin(
 
 /// Stops the clients for good, also those that are down, and starts their tables in the other site.
 fn fail_over(
-    strike: &Strike,
+    injection: &Injection,
     to: &str,
     rng: &mut Rng,
     cluster: &mut Cluster,
     holds: &mut Holds,
 ) -> Vec<Host> {
-    let hits = resolve(&strike.targets, cluster, rng);
+    let hits = resolve(&injection.targets, cluster, rng);
     for host in &hits {
         holds.take_down(host);
         cluster.stop(host);
     }
-    for target in &strike.targets.0 {
+    for target in &injection.targets.0 {
         if let Target::Producer(table) | Target::Consumer(table) = target {
             cluster.at(cluster.site_named(to), |other| other.take_over(table));
         }
@@ -232,11 +239,11 @@ fn sides(a: &[Host], b: &[Host], b_is_the_cluster: bool) -> Sides {
 }
 
 /// Who is added: the brokers that are named, and of each group that is named its next member.
-fn newcomers(strike: &Strike, cluster: &Cluster) -> Vec<Host> {
+fn newcomers(injection: &Injection, cluster: &Cluster) -> Vec<Host> {
     let newcomer = |target: &Target| match target {
         Target::Broker(id) => Some(Host::Node(*id)),
         Target::Consumer(name) | Target::Stream(name) => cluster.next_member(name),
         _ => None,
     };
-    strike.targets.0.iter().filter_map(newcomer).collect()
+    injection.targets.0.iter().filter_map(newcomer).collect()
 }

@@ -3,7 +3,7 @@
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_scenario::action::Action;
-use tribunal_scenario::plan::{FaultPlan, Strike};
+use tribunal_scenario::plan::{FaultPlan, Injection};
 
 use super::effect::{self, Held, Undo};
 use super::holds::Holds;
@@ -11,7 +11,7 @@ use super::schedule::struck;
 use super::target::resolve_in_turn;
 use super::turns::Turns;
 use crate::evidence::fault::FaultRecord;
-use crate::evidence::view::{Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 use crate::run::cluster::{Cluster, Host, World};
 use crate::run::workload::Progress;
 
@@ -20,7 +20,7 @@ const STOP_MAX: Duration = Duration::from_secs(60);
 
 /// A fault that has begun.
 pub(super) struct Firing {
-    strike: Strike,
+    injection: Injection,
     state: State,
     pub(super) record: FaultRecord,
     /// The site in which it acts.
@@ -44,46 +44,47 @@ impl Firing {
     /// Lets the fault strike; `None` if there is nobody to hit at this moment.
     pub(super) fn begin(
         fault: &FaultPlan,
-        strike: usize,
+        injection: usize,
         number: u32,
         rng: &mut Rng,
         cluster: &mut Cluster,
         holds: &mut Holds,
     ) -> Option<Firing> {
         let now = cluster.now();
-        let index = strike;
-        let strike = fault.strikes[index].clone();
-        let (hits, state) = match strike.stagger {
-            None => at_once(&strike, rng, cluster, holds),
+        let index = injection;
+        let injection = fault.injections[index].clone();
+        let (hits, state) = match injection.stagger {
+            None => at_once(&injection, rng, cluster, holds),
             Some(stagger) => {
-                let mut hits = resolve_in_turn(&strike.targets, cluster, rng);
-                hits.retain(|host| effect::can_be_hit(&strike.action, host));
-                let turns = Turns::new(&strike, stagger, &hits, now, rng);
+                let mut hits = resolve_in_turn(&injection.targets, cluster, rng);
+                hits.retain(|host| effect::can_be_hit(&injection.action, host));
+                let turns = Turns::new(&injection, stagger, &hits, now, rng);
                 (hits, State::InTurn(turns))
             }
         };
-        let targets: Vec<String> = hits.iter().map(Host::in_words).chain(strike.action.subject()).collect();
+        let targets: Vec<String> =
+            hits.iter().map(Host::in_words).chain(injection.action.subject()).collect();
         if targets.is_empty() {
             return None;
         }
         let record = FaultRecord {
             name: fault.name.clone(),
             firing: fault.repeats().then_some(number),
-            strike: index,
+            injection: index,
             began: Some(now),
             ended: None,
             targets,
-            struck: struck(&strike),
+            struck: struck(&injection),
         };
-        cluster.note_fault(What::FaultBegan {
+        cluster.note_fault(ClusterEventKind::FaultBegan {
             fault: record.label(),
-            action: strike.action.name().to_owned(),
+            action: injection.action.name().to_owned(),
             targets: record.targets.join(", "),
         });
         if let State::Active { undo: Undo::Network(_, sides) | Undo::Requests(_, sides), .. } = &state {
             cluster.note_hits(|hits| _ = hits.sides.insert(record.label(), sides.clone()));
         }
-        Some(Firing { strike, state, record, site: cluster.site() })
+        Some(Firing { injection, state, record, site: cluster.site() })
     }
 
     /// When to look again at the latest; `poll` for what tells of itself only when it is asked.
@@ -102,7 +103,7 @@ impl Firing {
 
     /// The site that is lost with it.
     pub(super) fn site_lost(&self) -> Option<&str> {
-        self.strike.site_lost()
+        self.injection.site_lost()
     }
 
     pub(super) fn is_done(&self) -> bool {
@@ -150,12 +151,12 @@ impl Firing {
 
     fn over(&mut self, cluster: &Cluster) {
         self.record.ended = Some(cluster.now());
-        cluster.note_fault(What::FaultEnded { fault: self.record.label() });
+        cluster.note_fault(ClusterEventKind::FaultEnded { fault: self.record.label() });
     }
 
     /// What the operator began and could not bring to its end, in words.
     pub(super) fn unfinished(&self) -> Option<String> {
-        let action = self.strike.action.name();
+        let action = self.injection.action.name();
         matches!(self.state, State::Operating { .. })
             .then(|| format!("{} ({action}) is still in progress", self.record.label()))
     }
@@ -164,7 +165,7 @@ impl Firing {
     fn maybe_operated(&mut self, cluster: &mut Cluster, holds: &mut Holds) {
         let State::Operating { progress, hits } = &mut self.state else { return };
         if progress.is_done() {
-            if let Action::AlterConfig(alteration) = &self.strike.action {
+            if let Action::AlterConfig(alteration) = &self.injection.action {
                 self.record.struck =
                     Some(if progress.was_refused() { 0 } else { alteration.config.len() as u64 });
             }
@@ -178,9 +179,10 @@ impl Firing {
     pub(super) fn operate_to_the_end(&mut self, cluster: &mut Cluster, holds: &mut Holds, settle: Duration) {
         let State::Operating { progress, hits } = &self.state else { return };
         let was_started = |host: &Host| {
-            let is_start =
-                |it: &Happening| it.what == What::Started && it.node.map(Host::Node).as_ref() == Some(host);
-            cluster.observe(|view| view.happenings.iter().any(is_start))
+            let is_start = |it: &ClusterEvent| {
+                it.what == ClusterEventKind::Started && it.node.map(Host::Node).as_ref() == Some(host)
+            };
+            cluster.observe(|view| view.cluster_events.iter().any(is_start))
         };
         // A broker that was not added by now never will be: the operator gives up.
         if !hits.iter().all(was_started) {
@@ -249,10 +251,15 @@ impl Firing {
 }
 
 /// Strikes every target; who they are, and what comes next.
-fn at_once(strike: &Strike, rng: &mut Rng, cluster: &mut Cluster, holds: &mut Holds) -> (Vec<Host>, State) {
+fn at_once(
+    injection: &Injection,
+    rng: &mut Rng,
+    cluster: &mut Cluster,
+    holds: &mut Holds,
+) -> (Vec<Host>, State) {
     let now = cluster.now();
-    let duration = strike.duration.map(|range| range.at(rng.unit()));
-    let (hits, undo) = effect::begin(strike, rng, cluster, holds);
+    let duration = injection.duration.map(|range| range.at(rng.unit()));
+    let (hits, undo) = effect::begin(injection, rng, cluster, holds);
     let struck = hits.clone();
     let state = match undo {
         Undo::Process(Held::Stopping) => {
@@ -262,7 +269,7 @@ fn at_once(strike: &Strike, rng: &mut Rng, cluster: &mut Cluster, holds: &mut Ho
         Undo::Operation(progress) => State::Operating { progress, hits },
         undo => {
             let until = duration.map(|duration| now.after(duration));
-            let until = until.or_else(|| strike.action.ends_by_itself().then_some(now));
+            let until = until.or_else(|| injection.action.ends_by_itself().then_some(now));
             State::Active { until, hits, undo }
         }
     };

@@ -4,7 +4,7 @@ use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
-use tribunal_scenario::plan::{FaultPlan, Moment, Strike};
+use tribunal_scenario::plan::{FaultPlan, Injection, Moment};
 use tribunal_scenario::timer::Timer;
 
 use super::facts::FactsOfSites;
@@ -45,10 +45,10 @@ impl Schedule {
     pub fn new(plan: &Plan, rng: &Rng, load_began: Instant) -> Schedule {
         let sites = &plan.sites.of_faults;
         let arm = |(index, plan): (usize, &FaultPlan)| {
-            let weights = plan.strikes.iter().map(|strike| strike.weight).collect();
+            let weights = plan.injections.iter().map(|injection| injection.weight).collect();
             let timer = Timer::new(&plan.name, (&plan.trigger, plan.chance), weights, rng, load_began);
             let plan = FaultPlan {
-                strikes: plan.strikes.iter().map(Strike::as_written).cloned().collect(),
+                injections: plan.injections.iter().map(Injection::as_written).cloned().collect(),
                 ..plan.clone()
             };
             Armed { plan, site: sites.get(index).copied().unwrap_or(0), timer }
@@ -119,9 +119,9 @@ impl Schedule {
 
     fn fire(&mut self, index: usize, cluster: &mut Cluster) {
         let Armed { plan, site, timer } = &mut self.faults[index];
-        let Some(strike) = timer.draw() else { return };
+        let Some(injection) = timer.draw() else { return };
         let firing =
-            Firing::begin(plan, strike, timer.fired + 1, &mut timer.rng, cluster, &mut self.holds[*site]);
+            Firing::begin(plan, injection, timer.fired + 1, &mut timer.rng, cluster, &mut self.holds[*site]);
         // Nobody to hit at this moment: a trigger by state may find somebody later.
         let Some(firing) = firing else { return };
         let moments = timer.has_fired();
@@ -181,7 +181,7 @@ impl Schedule {
         let mut records = self.records();
         for record in &mut records {
             if let Some(Action::Elsewhere { site: Some(site), .. }) =
-                record.planned(plan).map(|(_, strike)| &strike.action)
+                record.planned(plan).map(|(_, injection)| &injection.action)
             {
                 record.targets.iter_mut().for_each(|target| *target = seen_from_elsewhere(site, target));
             }
@@ -205,11 +205,11 @@ impl Schedule {
                 records.push(FaultRecord {
                     name: fault.plan.name.clone(),
                     firing: None,
-                    strike: 0,
+                    injection: 0,
                     began: None,
                     ended: None,
                     targets: Vec::new(),
-                    struck: struck(&fault.plan.strikes[0]),
+                    struck: struck(&fault.plan.injections[0]),
                 });
             }
             records
@@ -223,6 +223,6 @@ fn watch(cluster: &Cluster, is_watched: bool) {
 }
 
 /// What a strike has changed before it strikes: only some actions count.
-pub(super) fn struck(strike: &Strike) -> Option<u64> {
-    strike.action.counts().map(|_| 0)
+pub(super) fn struck(injection: &Injection) -> Option<u64> {
+    injection.action.counts().map(|_| 0)
 }

@@ -14,7 +14,7 @@ use tribunal_scenario::Plan;
 
 use super::Schedule;
 use crate::evidence::fault::FaultRecord;
-use crate::evidence::view::{ClusterView, Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView};
 use crate::run::cluster::{Cluster, Host, Recorder, World as _};
 use crate::run::workload::Load;
 use crate::sample::planned;
@@ -61,7 +61,7 @@ fn play_knowing(faults: &str, seed: u64, elected: Vec<(TopicPartition, Option<No
     for (partition, leader) in elected {
         let (epoch, isr) = (LeaderEpoch(0), vec![NodeId(1)]);
         let elected = Event::LeaderElected { partition, leader, epoch, isr, reason: ElectionReason::Created };
-        view.take(&Happening { at: Instant::START, node: None, what: What::Event(elected) });
+        view.take(&ClusterEvent { at: Instant::START, node: None, what: ClusterEventKind::Event(elected) });
     }
     let recorder = Rc::new(Recorder::new(view, Vec::new()));
     let mut cluster = Cluster::new(&plan, seed, &Load::hosts(&plan), recorder, None);
@@ -222,7 +222,7 @@ fn a_heavier_strike_is_drawn_more_often_and_each_firing_says_which_it_was() {
                 { weight = 9, action = \"slow-work\", factor = 2, target = \"any(consumer billing)\", for = \"100ms\" },\n\
                 { action = \"pause\", target = \"any(consumer billing)\", for = \"100ms\" },\n]\n";
     let played = play(pick, 1);
-    let light = played.records.iter().filter(|record| record.strike == 1).count();
+    let light = played.records.iter().filter(|record| record.injection == 1).count();
     assert!(played.records.len() >= 118 && (1..40).contains(&light), "{light} of {}", played.records.len());
 }
 

@@ -2,7 +2,7 @@
 
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
-use tribunal_scenario::plan::Strike;
+use tribunal_scenario::plan::Injection;
 use tribunal_scenario::units::DurationRange;
 
 use super::effect::{self, Held};
@@ -12,7 +12,7 @@ use crate::run::cluster::{Cluster, Host, World};
 
 /// The machines in the order in which they are struck.
 pub(super) struct Turns {
-    strike: Strike,
+    injection: Injection,
     turns: Vec<Turn>,
 }
 
@@ -39,7 +39,7 @@ enum State {
 impl Turns {
     /// Draws when each of `hosts` is struck, from `now` on, and for how long.
     pub(super) fn new(
-        strike: &Strike,
+        injection: &Injection,
         stagger: DurationRange,
         hosts: &[Host],
         now: Instant,
@@ -50,10 +50,10 @@ impl Turns {
             if index > 0 {
                 at = at.after(stagger.at(rng.unit()));
             }
-            let lasts = strike.duration.map(|range| range.at(rng.unit()));
+            let lasts = injection.duration.map(|range| range.at(rng.unit()));
             Turn { host: host.clone(), lasts, state: State::Waiting(at), struck_at: None, released_at: None }
         });
-        Turns { turns: turns.collect(), strike: strike.clone() }
+        Turns { turns: turns.collect(), injection: injection.clone() }
     }
 
     /// When the next machine is struck or let go; the end of a process draws attention by itself.
@@ -71,7 +71,7 @@ impl Turns {
         let now = cluster.now();
         for turn in &mut self.turns {
             match turn.state {
-                State::Waiting(at) if at <= now => turn.strike(&self.strike, cluster, holds),
+                State::Waiting(at) if at <= now => turn.injection(&self.injection, cluster, holds),
                 State::Stopping if !World::is_up(cluster, &turn.host) => {
                     let until = now.after(turn.lasts.unwrap_or_default());
                     turn.state = State::Struck(Held::Stopping, Some(until));
@@ -121,14 +121,14 @@ impl Turns {
 }
 
 impl Turn {
-    fn strike(&mut self, strike: &Strike, cluster: &mut Cluster, holds: &mut Holds) {
+    fn injection(&mut self, injection: &Injection, cluster: &mut Cluster, holds: &mut Holds) {
         // A client that has ended meanwhile cannot be hit, and is not started because of it.
         if matches!(self.host, Host::Client(_)) && !World::is_up(cluster, &self.host) {
             self.state = State::Over;
             return;
         }
         self.struck_at = Some(cluster.now());
-        self.state = match effect::strike(strike, &self.host, cluster, holds) {
+        self.state = match effect::injection(injection, &self.host, cluster, holds) {
             Some(Held::Stopping) => State::Stopping,
             Some(held) => State::Struck(held, self.lasts.map(|lasts| cluster.now().after(lasts))),
             None => State::Over,

@@ -11,7 +11,7 @@ use tribunal_scenario::Plan;
 
 use super::Load;
 use crate::evidence::history::{History, ProducerInfo};
-use crate::evidence::view::{PartitionView, What};
+use crate::evidence::view::{ClusterEventKind, PartitionView};
 use crate::run::cluster::Cluster;
 
 impl Load {
@@ -31,8 +31,10 @@ pub(super) fn by_partition(
     plan: &Plan,
 ) -> BTreeMap<(u32, TopicPartition), Instant> {
     let (view, mut found) = (cluster.recorder().view(), BTreeMap::new());
-    let elections = view.happenings.iter().filter_map(|happening| match &happening.what {
-        What::Event(Event::LeaderElected { partition, .. }) => Some((partition, happening.at)),
+    let elections = view.cluster_events.iter().filter_map(|cluster_event| match &cluster_event.what {
+        ClusterEventKind::Event(Event::LeaderElected { partition, .. }) => {
+            Some((partition, cluster_event.at))
+        }
         _ => None,
     });
     let elected = LazyCell::new(|| elections.collect::<BTreeMap<_, _>>());

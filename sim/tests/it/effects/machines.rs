@@ -1,7 +1,7 @@
 //! Clocks and processors, disks of controllers, and consumers without a group.
 
 use tribunal_engine::event::Event;
-use tribunal_sim::evidence::view::What;
+use tribunal_sim::evidence::view::ClusterEventKind;
 
 use super::{ORDERS, Ran, millis, ran};
 
@@ -70,8 +70,8 @@ fn a_controller_whose_disk_fails_exits_and_another_takes_over() {
         r#"fault.f = { at = "1s", for = "8s", action = "fsync-error", target = "disk(controller)" }"#,
         r#"fault.write = { at = "2s", action = "alter-config", target = "topic orders", config = { "retention.ms" = 100000 } }"#,
     ]);
-    let happenings = ran.run.view.happenings.iter();
-    let exits = happenings.filter(|one| one.what == What::DiskFailed);
+    let cluster_events = ran.run.view.cluster_events.iter();
+    let exits = cluster_events.filter(|one| one.what == ClusterEventKind::DiskFailed);
     let exits: Vec<_> = exits.map(|one| format!("controller {}", one.node.expect("a node").0)).collect();
     assert_eq!(exits, ran.hit());
     assert!(ran.events().any(|(_, event)| matches!(event, Event::QuorumRoleChanged { .. })));

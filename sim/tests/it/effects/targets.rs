@@ -1,6 +1,6 @@
 //! Which machines a target stands for.
 
-use tribunal_sim::evidence::view::What;
+use tribunal_sim::evidence::view::ClusterEventKind;
 
 use super::{ORDERS, ran};
 
@@ -10,8 +10,13 @@ const FIVE: &str = r#"cluster = { brokers = 5, racks = ["a", "b"] }"#;
 fn paused(target: &str) -> Vec<i32> {
     let fault = format!(r#"fault.f = {{ at = "1s", for = "100ms", action = "pause", target = "{target}" }}"#);
     let ran = ran(&[&ORDERS.replace("6s", "2s"), FIVE, &fault]);
-    let paused = ran.run.view.happenings.iter().filter(|happening| happening.what == What::Paused);
-    let mut nodes: Vec<i32> = paused.filter_map(|happening| Some(happening.node?.0)).collect();
+    let paused = ran
+        .run
+        .view
+        .cluster_events
+        .iter()
+        .filter(|cluster_event| cluster_event.what == ClusterEventKind::Paused);
+    let mut nodes: Vec<i32> = paused.filter_map(|cluster_event| Some(cluster_event.node?.0)).collect();
     nodes.sort_unstable();
     nodes
 }

@@ -239,15 +239,15 @@ fn a_fault_on_a_topic_that_refuses_every_write_has_no_recovery_time_to_vouch_for
 #[test]
 fn records_that_wait_in_a_socket_with_acks_0_do_not_make_an_outage_short() {
     let unanswered = [("\"50/s\"", "\"50/s\"\nconfig = { acks = \"0\" }")];
-    for (strike, status) in [
+    for (injection, status) in [
         (r#"action = "partition", side-a = "producer shop", side-b = "all-brokers""#, Inconclusive),
         (r#"action = "pause", target = "leader(orders/0)""#, Inconclusive),
         (r#"action = "pause", target = "any-follower(orders/0)""#, Met),
     ] {
-        let fault = format!(r#"fault.k = {{ at = "5s", for = "3s", {strike} }}"#);
+        let fault = format!(r#"fault.k = {{ at = "5s", for = "3s", {injection} }}"#);
         let artifact =
             bounded(&["rto(k) < 1s", "unavailable(orders/0) < 1s", "lost == 0"], &fault, &unanswered, &[1]);
-        assert_eq!(statuses(&artifact), [status, status, Met], "{strike}");
+        assert_eq!(statuses(&artifact), [status, status, Met], "{injection}");
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use tribunal_engine::id::TopicName;
 use tribunal_scenario::action::Hardware;
-use tribunal_scenario::plan::{Commit, GroupPlan, Mode, Origin, Plan, Setting, Strike, TransactionPlan};
+use tribunal_scenario::plan::{Commit, GroupPlan, Injection, Mode, Origin, Plan, Setting, TransactionPlan};
 use tribunal_scenario::units::{percent, show};
 use tribunal_scenario::{Scenario, place};
 use tribunal_sim::campaign::CampaignOptions;
@@ -247,13 +247,14 @@ fn draw_faults(text: &mut String, plan: &Plan) -> std::fmt::Result {
         };
         let optional = if fault.optional { ", optional" } else { "" };
         let when = format!("{}{chance}", fault.trigger);
-        match fault.strikes.as_slice() {
-            [only] => writeln!(text, "fault        {}: {}, {when}{optional}", fault.name, strike(only))?,
+        match fault.injections.as_slice() {
+            [only] => writeln!(text, "fault        {}: {}, {when}{optional}", fault.name, injection(only))?,
             several => {
                 writeln!(text, "fault        {}: one of these, {when}{optional}", fault.name)?;
-                let total: u32 = several.iter().map(|strike| strike.weight).fold(0, u32::saturating_add);
+                let total: u32 =
+                    several.iter().map(|injection| injection.weight).fold(0, u32::saturating_add);
                 for one in several {
-                    writeln!(text, "               {} in {total}: {}", one.weight, strike(one))?;
+                    writeln!(text, "               {} in {total}: {}", one.weight, injection(one))?;
                 }
             }
         }
@@ -262,18 +263,18 @@ fn draw_faults(text: &mut String, plan: &Plan) -> std::fmt::Result {
 }
 
 /// What a fault does, to whom, how long.
-fn strike(strike: &Strike) -> String {
-    let action = strike.action.told(&strike.targets);
-    let duration = strike.duration.map_or_else(String::new, |duration| format!(" for {duration}"));
-    let stagger = strike.stagger.map_or_else(String::new, |gap| format!(", one at a time, {gap} apart"));
-    let hardware = match strike.action.hardware() {
+fn injection(injection: &Injection) -> String {
+    let action = injection.action.told(&injection.targets);
+    let duration = injection.duration.map_or_else(String::new, |duration| format!(" for {duration}"));
+    let stagger = injection.stagger.map_or_else(String::new, |gap| format!(", one at a time, {gap} apart"));
+    let hardware = match injection.action.hardware() {
         Hardware::Legal => String::new(),
         hardware => format!(", {}", hardware.label()),
     };
-    let config = if strike.config.is_empty() {
+    let config = if injection.config.is_empty() {
         String::new()
     } else {
-        format!(" with {}", tribunal_scenario::action::settings(&strike.config))
+        format!(" with {}", tribunal_scenario::action::settings(&injection.config))
     };
     format!("{action}{config}{duration}{stagger}{hardware}")
 }

@@ -17,7 +17,7 @@ use tribunal_scenario::{Diagnostic, Scenario};
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::campaign::{CampaignOptions, verdict};
 use tribunal_sim::evidence::fault::listed;
-use tribunal_sim::evidence::view::{Happening, What};
+use tribunal_sim::evidence::view::{ClusterEvent, ClusterEventKind};
 use tribunal_sim::run::RunOptions;
 use tribunal_sim::{campaign, report};
 
@@ -93,8 +93,10 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         });
         let outcome = tribunal_sim::run::run(plan, seed, RunOptions { trace });
         if log == Log::Short {
-            for happening in outcome.view.happenings.iter().filter(|happening| says_something(happening)) {
-                let _ = writeln!(Printable(io::stdout()), "{}", line(happening));
+            for cluster_event in
+                outcome.view.cluster_events.iter().filter(|cluster_event| says_something(cluster_event))
+            {
+                let _ = writeln!(Printable(io::stdout()), "{}", line(cluster_event));
             }
         }
         outcome
@@ -132,10 +134,12 @@ fn another_seed_can_meet(expectation: &Expectation, artifact: &RunArtifact) -> b
 }
 
 /// Brokers load the fifty partitions of `__consumer_offsets` when they begin to lead them, groups or not.
-fn says_something(happening: &Happening) -> bool {
+fn says_something(cluster_event: &ClusterEvent) -> bool {
     !matches!(
-        happening.what,
-        What::Event(Event::GroupsLoaded { groups: 0, .. } | Event::GroupsResigned { groups: 0, .. })
+        cluster_event.what,
+        ClusterEventKind::Event(
+            Event::GroupsLoaded { groups: 0, .. } | Event::GroupsResigned { groups: 0, .. }
+        )
     )
 }
 
@@ -250,24 +254,24 @@ fn exhibit<'a>(artifact: &'a RunArtifact, label: &str) -> Option<&'a Exhibit> {
 }
 
 /// A state change as one line: time, who, what.
-fn line(happening: &Happening) -> String {
-    let who = happening.node.map_or_else(|| "-".to_owned(), |node| format!("node {node}"));
-    let what = match &happening.what {
-        What::Event(event) => event.to_string(),
-        What::Started => "! started".to_owned(),
-        What::Crashed => "! crashed".to_owned(),
-        What::DiskFailed => "! exited after a disk failure".to_owned(),
-        What::Stopped => "! shut down gracefully".to_owned(),
-        What::PowerLost => "! lost power".to_owned(),
-        What::Paused => "! paused".to_owned(),
-        What::Resumed => "! resumed".to_owned(),
-        What::FaultBegan { fault, action, targets } => {
+fn line(cluster_event: &ClusterEvent) -> String {
+    let who = cluster_event.node.map_or_else(|| "-".to_owned(), |node| format!("node {node}"));
+    let what = match &cluster_event.what {
+        ClusterEventKind::Event(event) => event.to_string(),
+        ClusterEventKind::Started => "! started".to_owned(),
+        ClusterEventKind::Crashed => "! crashed".to_owned(),
+        ClusterEventKind::DiskFailed => "! exited after a disk failure".to_owned(),
+        ClusterEventKind::Stopped => "! shut down gracefully".to_owned(),
+        ClusterEventKind::PowerLost => "! lost power".to_owned(),
+        ClusterEventKind::Paused => "! paused".to_owned(),
+        ClusterEventKind::Resumed => "! resumed".to_owned(),
+        ClusterEventKind::FaultBegan { fault, action, targets } => {
             format!("! fault {fault} ({action}) hits {}", listed(targets.split(", ")))
         }
-        What::FaultEnded { fault } => format!("! fault {fault} ends"),
-        What::Phase(phase) => format!("== {phase} =="),
+        ClusterEventKind::FaultEnded { fault } => format!("! fault {fault} ends"),
+        ClusterEventKind::Phase(phase) => format!("== {phase} =="),
     };
-    format!("{} {who:<8} {what}", happening.at)
+    format!("{} {who:<8} {what}", cluster_event.at)
 }
 
 #[cfg(test)]
@@ -279,12 +283,12 @@ mod tests {
 
     #[test]
     fn only_partitions_with_groups_are_worth_a_line() {
-        let happening = |groups| {
+        let cluster_event = |groups| {
             let partition = TopicPartition::new("__consumer_offsets", 3);
-            let what = What::Event(Event::GroupsLoaded { partition, groups });
-            Happening { at: Instant::START, node: None, what }
+            let what = ClusterEventKind::Event(Event::GroupsLoaded { partition, groups });
+            ClusterEvent { at: Instant::START, node: None, what }
         };
-        assert!(says_something(&happening(1)));
-        assert!(!says_something(&happening(0)));
+        assert!(says_something(&cluster_event(1)));
+        assert!(!says_something(&cluster_event(0)));
     }
 }

@@ -107,7 +107,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let publish = metrics.map(|_| -> Publish { Arc::new(move |snapshot| board.publish(snapshot)) });
     if let (Some(control), Planned::Cluster(plan, _)) = (arguments.control, &planned) {
         let options =
-            Options { first_port: arguments.port, clients: 1, hear: tribunal_serve::hear(), publish };
+            Options { first_port: arguments.port, clients: 1, on_event: tribunal_serve::hear(), publish };
         return super::control::serve(plan, options, (control, metrics), arguments.while_stdin, streams);
     }
     let open = match planned.open() {

@@ -182,7 +182,7 @@ fn a_source_that_may_not_be_read_stops_it_and_a_passing_error_is_reported() {
     properties.add_flag("group.initial.rebalance.delay.ms=0").expect("a setting");
     let plan = ClusterPlan::new(1, None, 0, properties, false).expect("valid");
     let work = async {
-        let options = Options { first_port: 0, clients: 1, hear: Arc::new(|_, _| {}), publish: None };
+        let options = Options { first_port: 0, clients: 1, on_event: Arc::new(|_, _| {}), publish: None };
         let stage = Stage::start(&plan, options).await.expect("a cluster");
         let refuse = |error| {
             stage.intercept(RequestRule {

@@ -13,7 +13,7 @@ use tribunal_scenario::{expr, units};
 use tribunal_stage::http::{Call, Reply, WAIT_MAX, problem};
 use tribunal_stage::{Entry, Fact, Stage};
 
-use super::fault::{condition, strike};
+use super::fault::{condition, injection};
 use super::firing::Firing;
 use super::keys::Keys;
 use super::world::World;
@@ -105,12 +105,13 @@ impl Control {
 
     async fn begin(&self, body: &[u8]) -> Result<Reply, String> {
         let mut keys = keys(body)?;
-        let strike = strike(&mut keys)?;
+        let injection = injection(&mut keys)?;
         keys.finish()?;
         let (id, firing) = {
             let _changing = self.changing.lock().await;
             let id = self.last_fault.get() + 1;
-            let firing = Firing::begin(&self.world(), &id.to_string(), &strike, &mut Rng::from_seed(seed()))?;
+            let firing =
+                Firing::begin(&self.world(), &id.to_string(), &injection, &mut Rng::from_seed(seed()))?;
             let mut faults = self.faults.borrow_mut();
             let forgotten = faults
                 .iter()

@@ -79,7 +79,7 @@ pub(super) enum Effect {
 
 /// What a fault does when it fires.
 #[derive(Clone, Debug)]
-pub(super) struct Strike {
+pub(super) struct Injection {
     pub(super) action: &'static str,
     pub(super) effect: Effect,
     /// `None`: until it is ended.
@@ -93,7 +93,7 @@ pub(crate) struct Fault {
     pub(super) trigger: Trigger,
     pub(super) chance: f64,
     /// Each with its weight.
-    pub(super) strikes: Vec<(u32, Strike)>,
+    pub(super) injections: Vec<(u32, Injection)>,
     pub(super) is_optional: bool,
 }
 
@@ -258,7 +258,7 @@ fn effect(keys: &mut Keys, action: &str) -> Result<Effect, String> {
     }
 }
 
-pub(super) fn strike(keys: &mut Keys) -> Result<Strike, String> {
+pub(super) fn injection(keys: &mut Keys) -> Result<Injection, String> {
     let name = keys.text("action").and_then(|name| keys.required("action", name))?;
     let Some(action) = SERVED.into_iter().find(|known| *known == name) else {
         let what = match ACTIONS.iter().any(|(known, _)| *known == name) {
@@ -274,7 +274,7 @@ pub(super) fn strike(keys: &mut Keys) -> Result<Strike, String> {
     }
     let effect = effect(keys, action)?;
     let is_instant = matches!(effect, Effect::Rebalance(_) | Effect::AddPartitions(..) | Effect::Send(..));
-    Ok(Strike { action, effect, duration: if is_instant { None } else { keys.durations("for")? } })
+    Ok(Injection { action, effect, duration: if is_instant { None } else { keys.durations("for")? } })
 }
 
 /// An expression whose measures a served cluster knows.
@@ -321,16 +321,16 @@ fn trigger(keys: &mut Keys) -> Result<Trigger, String> {
 impl Fault {
     pub(super) fn new(name: String, mut keys: Keys) -> Result<Fault, String> {
         let weighted = |mut own: Keys| {
-            let found = (own.number("weight", 1..=1_000_000)?.unwrap_or(1), strike(&mut own)?);
+            let found = (own.number("weight", 1..=1_000_000)?.unwrap_or(1), injection(&mut own)?);
             own.finish().map(|()| found)
         };
-        let strikes = match keys.list_of_tables("pick")? {
+        let injections = match keys.list_of_tables("pick")? {
             Some(pick) => pick.into_iter().map(weighted).collect::<Result<_, String>>()?,
-            None => vec![(1, strike(&mut keys)?)],
+            None => vec![(1, injection(&mut keys)?)],
         };
         let (chance, is_optional) =
             (keys.parsed("chance", units::share)?.unwrap_or(1.0), keys.flag("optional")?);
-        let fault = Fault { name, trigger: trigger(&mut keys)?, chance, strikes, is_optional };
+        let fault = Fault { name, trigger: trigger(&mut keys)?, chance, injections, is_optional };
         keys.finish().map(|()| fault)
     }
 }

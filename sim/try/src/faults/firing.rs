@@ -11,7 +11,7 @@ use tribunal_engine::rng::Rng;
 use tribunal_scenario::units::DurationRange;
 use tribunal_stage::{Fact, Hold, NodeState, Party, RequestRule, Treatment, spawn, within};
 
-use super::fault::{Effect, OnProcess, OnRequest, Requests, Strike};
+use super::fault::{Effect, Injection, OnProcess, OnRequest, Requests};
 use super::world::World;
 
 /// For an action that ends by itself.
@@ -149,7 +149,7 @@ impl Firing {
     pub(super) fn begin(
         world: &World,
         name: &str,
-        strike: &Strike,
+        injection: &Injection,
         rng: &mut Rng,
     ) -> Result<Rc<Firing>, String> {
         let (stage, mut stopping) = (&world.stage, Vec::new());
@@ -161,7 +161,7 @@ impl Firing {
             let targets = [&one, &other].map(|side| named(side).join(", ")).join(" | ");
             (vec![targets; usize::from(!one.is_empty() && !other.is_empty())], one, other)
         };
-        let (targets, holds) = match &strike.effect {
+        let (targets, holds) = match &injection.effect {
             Effect::Partition { sides: given, is_one_way } => {
                 let (targets, one, other) = sides(given);
                 (targets, vec![stage.partition(one, other, *is_one_way)])
@@ -193,9 +193,9 @@ impl Firing {
             }
         };
         let is_operation =
-            matches!(strike.effect, Effect::Rebalance(_) | Effect::AddPartitions(..) | Effect::Send(..));
+            matches!(injection.effect, Effect::Rebalance(_) | Effect::AddPartitions(..) | Effect::Send(..));
         let firing = Rc::new(Firing {
-            action: strike.action,
+            action: injection.action,
             targets,
             began: stage.now(),
             ended: Cell::new(None),
@@ -206,13 +206,13 @@ impl Firing {
             affected: Cell::new(0),
         });
         let is_brief =
-            matches!(strike.effect, Effect::Process(OnProcess::Restart | OnProcess::ReplaceDisk, _));
-        let duration = strike
+            matches!(injection.effect, Effect::Process(OnProcess::Restart | OnProcess::ReplaceDisk, _));
+        let duration = injection
             .duration
             .map_or(if is_brief { Duration::ZERO } else { Duration::MAX }, |range| range.at(rng.unit()));
         stage.note(Fact::Fault { name: name.to_owned(), is_active: true });
         let (own, world, name, effect) =
-            (Rc::clone(&firing), world.clone(), name.to_owned(), strike.effect.clone());
+            (Rc::clone(&firing), world.clone(), name.to_owned(), injection.effect.clone());
         spawn(async move {
             own.act(&world, &effect, &stopping, duration).await;
             own.affected.set(own.affected());

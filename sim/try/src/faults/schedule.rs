@@ -59,7 +59,7 @@ pub async fn play(
         Timer::new(
             &fault.name,
             (&fault.trigger, fault.chance),
-            fault.strikes.iter().map(|(weight, _)| *weight).collect(),
+            fault.injections.iter().map(|(weight, _)| *weight).collect(),
             &rng,
             now(),
         )
@@ -69,12 +69,12 @@ pub async fn play(
         for (index, fault) in file.faults.iter().enumerate() {
             let timer = &mut timers[index];
             let is_due = timer.is_due(now(), |expression| expression.evaluate(&world) == Some(true));
-            let Some((_, strike)) =
-                is_due.then(|| timer.draw()).flatten().map(|strike| &fault.strikes[strike])
+            let Some((_, injection)) =
+                is_due.then(|| timer.draw()).flatten().map(|injection| &fault.injections[injection])
             else {
                 continue;
             };
-            let firing = Firing::begin(&world, &fault.name, strike, &mut timer.rng)
+            let firing = Firing::begin(&world, &fault.name, injection, &mut timer.rng)
                 .map_err(|why| format!("`fault.{}`: {why}", fault.name))?;
             let targets = if firing.targets.is_empty() {
                 "has no target".to_owned()
@@ -127,8 +127,10 @@ pub async fn play(
     let never = (0..timers.len()).filter(|fault| timers[*fault].fired == 0);
     Ok(done
         .chain(
-            never
-                .map(|fault| Row { action: file.faults[fault].strikes[0].1.action.to_owned(), ..row(fault) }),
+            never.map(|fault| Row {
+                action: file.faults[fault].injections[0].1.action.to_owned(),
+                ..row(fault)
+            }),
         )
         .collect())
 }

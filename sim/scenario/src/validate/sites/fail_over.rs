@@ -62,10 +62,10 @@ pub(super) fn plan(
 ) -> Vec<FailOver> {
     let mut moves = Vec::new();
     for (fault, from) in faults.iter().zip(of_faults) {
-        for strike in &fault.strikes {
-            let Action::FailOver { to } = &strike.action else { continue };
+        for injection in &fault.injections {
+            let Action::FailOver { to } = &injection.action else { continue };
             let to = names.iter().position(|name| name == to).unwrap_or(0);
-            moves.extend(strike.targets.0.iter().map(|target| (target, *from, to, &fault.name)));
+            moves.extend(injection.targets.0.iter().map(|target| (target, *from, to, &fault.name)));
         }
     }
     // A group also reads what producers write in the other site.

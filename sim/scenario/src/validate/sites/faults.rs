@@ -7,7 +7,7 @@ use super::{cannot_run, index_of};
 use crate::action::Action;
 use crate::diagnostic::Sink;
 use crate::lexer::{Token, Tokens};
-use crate::plan::{FaultPlan, MirrorPlan, Strike};
+use crate::plan::{FaultPlan, Injection, MirrorPlan};
 use crate::read::Section;
 use crate::target::TargetExpr;
 use crate::tree::{Kind, Node, Table};
@@ -148,14 +148,14 @@ impl Finder<'_> {
 
 /// A fault as a site's plan has it. `elsewhere` is the site in which it acts, if that is another one.
 pub(super) fn as_seen(fault: &FaultPlan, elsewhere: Option<&str>) -> FaultPlan {
-    let seen = |strike: &Strike| {
-        let site = match (strike.action.between_sites(), elsewhere) {
+    let seen = |injection: &Injection| {
+        let site = match (injection.action.between_sites(), elsewhere) {
             (Some(_), _) => None,
             (None, Some(site)) => Some(site.to_owned()),
-            (None, None) => return strike.clone(),
+            (None, None) => return injection.clone(),
         };
-        let action = Action::Elsewhere { site, strike: Box::new(strike.clone()) };
-        Strike { action, targets: TargetExpr::default(), config: Default::default(), ..strike.clone() }
+        let action = Action::Elsewhere { site, injection: Box::new(injection.clone()) };
+        Injection { action, targets: TargetExpr::default(), config: Default::default(), ..injection.clone() }
     };
-    FaultPlan { strikes: fault.strikes.iter().map(seen).collect(), ..fault.clone() }
+    FaultPlan { injections: fault.injections.iter().map(seen).collect(), ..fault.clone() }
 }

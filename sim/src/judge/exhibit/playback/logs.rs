@@ -11,7 +11,7 @@ use tribunal_scenario::Guarantee;
 
 use super::Found;
 use crate::checker::no_acked_record_lost::Lost;
-use crate::evidence::view::{PartitionView, What};
+use crate::evidence::view::{ClusterEventKind, PartitionView};
 use crate::judge::chain::log_at;
 use crate::judge::promise::{self, Judgement};
 use crate::run::RunOutcome;
@@ -67,8 +67,10 @@ impl<'a> Logs<'a> {
     /// A step with the partition's part filled in.
     pub(super) fn at(&self, at: Instant) -> PlaybackStep {
         let (mut step, mut replicas) = (PlaybackStep::default(), BTreeSet::new());
-        for happening in self.run.view.happenings.iter().take_while(|happening| happening.at <= at) {
-            let What::Event(event) = &happening.what else { continue };
+        for cluster_event in
+            self.run.view.cluster_events.iter().take_while(|cluster_event| cluster_event.at <= at)
+        {
+            let ClusterEventKind::Event(event) = &cluster_event.what else { continue };
             match event {
                 Event::LeaderElected { partition, leader, epoch, isr, .. } if partition == self.name => {
                     (step.leader, step.epoch) = (leader.map(|leader| leader.0), epoch.0);
@@ -80,10 +82,10 @@ impl<'a> Logs<'a> {
                 Event::BecameLeader { partition, .. } | Event::BecameFollower { partition, .. }
                     if partition == self.name =>
                 {
-                    replicas.extend(happening.node);
+                    replicas.extend(cluster_event.node);
                 }
                 Event::ReplicaRemoved { partition, .. } if partition == self.name => {
-                    replicas.retain(|broker| Some(*broker) != happening.node);
+                    replicas.retain(|broker| Some(*broker) != cluster_event.node);
                 }
                 _ => {}
             }

@@ -72,7 +72,7 @@ pub(super) fn fill(
 fn is_paused(plan: &Plan, run: &RunOutcome, life: &MemberLife, at: Instant) -> bool {
     let target = format!("client {}", life.name);
     let pauses = run.faults.iter().filter(|fault| {
-        fault.planned(plan).is_some_and(|(_, strike)| matches!(strike.action, Action::Pause))
+        fault.planned(plan).is_some_and(|(_, injection)| matches!(injection.action, Action::Pause))
     });
     let mut times = pauses.filter_map(|fault| run.view.hits.time_of(fault, &target));
     times.any(|(from, until)| from <= at && until.is_none_or(|until| at < until))

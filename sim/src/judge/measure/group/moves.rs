@@ -14,7 +14,7 @@ use super::GroupFigures;
 use crate::checker::group::Group;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{MemberLife, Ownership};
-use crate::judge::measure::strikes::stops_process;
+use crate::judge::measure::injections::stops_process;
 use crate::run::RunOutcome;
 
 /// How long a member may take to close: it gives up its partitions first.

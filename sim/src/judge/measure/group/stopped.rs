@@ -39,7 +39,7 @@ pub(super) fn measure(
     figures: &mut GroupFigures,
 ) {
     let uncoordinated = cases(run).filter_map(|case| match case {
-        Case::Standstill(one) if one.group == group.table.name && one.reason == Reason::NoCoordinator => {
+        Case::GroupStall(one) if one.group == group.table.name && one.reason == Reason::NoCoordinator => {
             Some(Span { start: one.from, end: one.until })
         }
         _ => None,

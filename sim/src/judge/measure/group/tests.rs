@@ -179,7 +179,7 @@ fn a_takeover_lasts_from_the_death_of_the_owner_to_the_next() {
 }
 
 /// Lets a fault strike `billing-0`. Its action is `pause`, `crash`, `partition` or `slow-work`.
-fn strikes(sample: &mut GroupSample, action: &str, (from, until): (u64, u64)) {
+fn injections(sample: &mut GroupSample, action: &str, (from, until): (u64, u64)) {
     let name = format!("f{}", sample.sample.faults.len());
     let keys = match action {
         "partition" => "side-a = \"consumer audit\", side-b = \"broker 1\"",
@@ -206,8 +206,8 @@ fn a_takeover_counts_from_the_first_fault_that_silenced_the_owner() {
         let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
         sample.joined(900, "a", None);
         sample.owns(one, 0, 1, (1_000, None));
-        strikes(&mut sample, "crash", (20_000, 22_000));
-        strikes(&mut sample, action, time);
+        injections(&mut sample, "crash", (20_000, 22_000));
+        injections(&mut sample, action, time);
         sample.dies(one, 20_000);
         sample.expelled(29_000, "a");
         sample.owns(other, 0, 2, (30_000, None));
@@ -226,8 +226,8 @@ fn a_cut_during_which_the_owner_was_still_heard_is_no_part_of_a_takeover() {
         let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
         sample.joined(900, "a", None);
         sample.owns(one, 0, 1, (1_000, None));
-        strikes(&mut sample, "partition", (cut, 59_000));
-        strikes(&mut sample, "crash", (12_000, 59_000));
+        injections(&mut sample, "partition", (cut, 59_000));
+        injections(&mut sample, "crash", (12_000, 59_000));
         sample.dies(one, 12_000);
         // It was last heard one session earlier, at 10 s.
         sample.expelled(20_000, "a");
@@ -243,7 +243,7 @@ fn a_takeover_counts_from_a_cut_that_healed_just_before_the_session_ended() {
     let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
     sample.joined(900, "a", None);
     sample.owns(one, 0, 1, (1_000, None));
-    strikes(&mut sample, "partition", (10_500, 19_500));
+    injections(&mut sample, "partition", (10_500, 19_500));
     sample.expelled(20_000, "a");
     sample.owns(other, 0, 2, (21_000, None));
     assert_eq!(measured(&sample).takeovers.max(), Some(millis(10_500)));
@@ -255,7 +255,7 @@ fn a_pause_in_turns_excuses_a_member_only_for_its_own_turn() {
     let life = sample.life("billing-0", "a");
     sample.owns(life, 0, 1, (1_000, None));
     sample.commits(life, 0, 1, (3_000, Some(12_000)));
-    strikes(&mut sample, "pause", (2_000, 21_000));
+    injections(&mut sample, "pause", (2_000, 21_000));
     let turn = Turn { target: "client billing-0".to_owned(), from: at(20_000), until: at(21_000) };
     sample.sample.view.hits.turns.insert("f0".to_owned(), vec![turn]);
     assert_eq!(measured(&sample).stopped, millis(9_000));

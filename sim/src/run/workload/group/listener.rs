@@ -8,41 +8,41 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_runtime::SimPlatform;
 
 use super::commit;
-use super::diary::Diary;
+use super::recorder::MemberRecorder;
 
 /// The callbacks of one boot of a member.
 pub(super) struct Listener {
-    diary: Diary,
+    recorder: MemberRecorder,
     /// Positions that the member wanted to commit and could not.
     uncommitted: Rc<RefCell<Offsets>>,
 }
 
 impl Listener {
-    pub(super) fn new(diary: Diary, uncommitted: Rc<RefCell<Offsets>>) -> Listener {
-        Listener { diary, uncommitted }
+    pub(super) fn new(recorder: MemberRecorder, uncommitted: Rc<RefCell<Offsets>>) -> Listener {
+        Listener { recorder, uncommitted }
     }
 }
 
 impl RebalanceListener<SimPlatform> for Listener {
     fn assigned(&self, consumer: Consumer<SimPlatform>, partitions: Vec<TopicPartition>) -> Callback {
-        let diary = self.diary.clone();
-        Box::pin(async move { diary.owns(consumer.group_metadata().as_ref(), &partitions) })
+        let recorder = self.recorder.clone();
+        Box::pin(async move { recorder.owns(consumer.group_metadata().as_ref(), &partitions) })
     }
 
     fn revoked(&self, consumer: Consumer<SimPlatform>, partitions: Vec<TopicPartition>) -> Callback {
-        let (diary, uncommitted) = (self.diary.clone(), self.uncommitted.clone());
-        diary.note_events(consumer.take_events());
+        let (recorder, uncommitted) = (self.recorder.clone(), self.uncommitted.clone());
+        recorder.note_events(consumer.take_events());
         Box::pin(async move {
-            commit(&consumer, &diary, &uncommitted).await;
+            commit(&consumer, &recorder, &uncommitted).await;
             uncommitted.borrow_mut().retain(|partition, _| !partitions.contains(partition));
-            diary.gives_up(&partitions, false);
+            recorder.gives_up(&partitions, false);
         })
     }
 
     fn lost(&self, consumer: Consumer<SimPlatform>, partitions: Vec<TopicPartition>) -> Callback {
-        self.diary.note_events(consumer.take_events());
+        self.recorder.note_events(consumer.take_events());
         self.uncommitted.borrow_mut().retain(|partition, _| !partitions.contains(partition));
-        let diary = self.diary.clone();
-        Box::pin(async move { diary.gives_up(&partitions, true) })
+        let recorder = self.recorder.clone();
+        Box::pin(async move { recorder.gives_up(&partitions, true) })
     }
 }

@@ -2,11 +2,11 @@
 //!
 //! A member is a process on a host of its own. It processes one record after the other in the loop that polls, as most
 //! applications do, so that slow work delays its next poll; only with `commit = "auto-async"` another task does the
-//! work. It obeys what faults ask of it ([`Members`]), and writes down what it saw ([`Diary`]).
+//! work. It obeys what faults ask of it ([`Members`]), and writes down what it saw ([`MemberRecorder`]).
 
-mod diary;
 mod listener;
 mod pipeline;
+mod recorder;
 #[cfg(test)]
 mod tests;
 
@@ -31,9 +31,9 @@ use tribunal_scenario::Plan;
 use tribunal_scenario::distribution::Distribution;
 use tribunal_scenario::plan::{Commit, ConsumerPlan, GroupPlan};
 
-use self::diary::Diary;
 use self::listener::Listener;
 use self::pipeline::{Answers, Ended, Output};
+use self::recorder::MemberRecorder;
 use super::consumer::config_of;
 use super::transactions::RESTART;
 use super::{Busy, Load, Members};
@@ -137,20 +137,20 @@ async fn live(member: Member, platform: SimPlatform, stream: Rng) {
 
 /// A member that commits without a transaction.
 async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
-    let diary = Diary::begin(&member.load, &member.group.id, &member.host, &member.partitions);
-    let _end = diary.end_guard();
+    let recorder = MemberRecorder::begin(&member.load, &member.group.id, &member.host, &member.partitions);
+    let _end = recorder.end_guard();
     let rng = stream.fork("client");
     let consumer =
         Consumer::start(platform.clone(), member.bootstrap.clone(), &member.host, member.config.clone(), rng)
             .with_variant(member.variant);
     member.load.watch_consumer(&member.kind.name, &consumer);
     let uncommitted = Rc::new(RefCell::new(Offsets::new()));
-    let listener = Listener::new(diary.clone(), uncommitted.clone());
+    let listener = Listener::new(recorder.clone(), uncommitted.clone());
     consumer
         .subscribe(member.kind.topics.clone(), listener)
         .expect("the plan names the group, and a member that has just started was not refused");
     let writer = member.output.as_ref().map(|output| (output, output.producer(member, &platform, stream)));
-    let worker = Rc::new(Worker::new(member, &diary, platform.clone(), stream.fork("work")));
+    let worker = Rc::new(Worker::new(member, &recorder, platform.clone(), stream.fork("work")));
     let process = async |records: &[ConsumedRecord], deliveries: Range<usize>, insists: bool| {
         let Some((output, producer)) = &writer else { return worker.process(deliveries).await };
         // Each result is sent when its record is done, so that a member that dies may leave some of a poll behind.
@@ -176,11 +176,11 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
         worker.clone().work_aside();
     }
     let mut passed = Offsets::new();
-    while let Some(records) = poll(member, &consumer, &diary).await {
-        if diary.was_refused() {
+    while let Some(records) = poll(member, &consumer, &recorder).await {
+        if recorder.was_refused() {
             break;
         }
-        let deliveries = diary.delivered(&records);
+        let deliveries = recorder.delivered(&records);
         let commits = matches!(member.group.commit, Commit::AfterProcessing | Commit::BeforeProcessing);
         if commits && member.has_markers && records.is_empty() {
             // Otherwise the group would seem to lag for ever.
@@ -195,12 +195,12 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
             Commit::AfterProcessing => {
                 process(&records, deliveries, true).await;
                 uncommitted.borrow_mut().extend(behind(&records));
-                commit(&consumer, &diary, &uncommitted).await;
+                commit(&consumer, &recorder, &uncommitted).await;
             }
             Commit::BeforeProcessing => {
                 let _in_hand = worker.holds(&deliveries);
                 uncommitted.borrow_mut().extend(behind(&records));
-                commit(&consumer, &diary, &uncommitted).await;
+                commit(&consumer, &recorder, &uncommitted).await;
                 // Who could not commit leaves them to whoever gets them now.
                 if uncommitted.borrow().is_empty() {
                     process(&records, deliveries, false).await;
@@ -217,10 +217,10 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
 async fn poll(
     member: &Member,
     consumer: &Consumer<SimPlatform>,
-    diary: &Diary,
+    recorder: &MemberRecorder,
 ) -> Option<Vec<ConsumedRecord>> {
     let mut leave = pin!(member.members.leave_asked(&member.host).fuse());
-    let mut records = pin!(diary.during(consumer, consumer.poll(POLL)).fuse());
+    let mut records = pin!(recorder.during(consumer, consumer.poll(POLL)).fuse());
     futures_util::select_biased! {
         () = leave => None,
         records = records => Some(records),
@@ -247,14 +247,14 @@ fn committed_behind(records: &[ConsumedRecord], positions: &Offsets) -> Offsets 
 }
 
 /// Commits what is not committed; what could not be is left for the callback that gives the partitions up.
-async fn commit(consumer: &Consumer<SimPlatform>, diary: &Diary, uncommitted: &RefCell<Offsets>) {
+async fn commit(consumer: &Consumer<SimPlatform>, recorder: &MemberRecorder, uncommitted: &RefCell<Offsets>) {
     let offsets = uncommitted.borrow().clone();
     if offsets.is_empty() {
         return;
     }
-    let sent = diary.commits(&offsets);
+    let sent = recorder.commits(&offsets);
     let outcome = consumer.commit_sync(Some(offsets)).await;
-    diary.committed(sent, &outcome);
+    recorder.committed(sent, &outcome);
     if outcome.ok().is_some() {
         uncommitted.borrow_mut().clear();
     }
@@ -267,21 +267,21 @@ struct Worker {
     host: String,
     work: Distribution,
     rng: RefCell<Rng>,
-    diary: Diary,
+    recorder: MemberRecorder,
     /// Records for the task that works beside the loop.
     queue: RefCell<VecDeque<Range<usize>>>,
     filled: Notify,
 }
 
 impl Worker {
-    fn new(member: &Member, diary: &Diary, platform: SimPlatform, rng: Rng) -> Worker {
+    fn new(member: &Member, recorder: &MemberRecorder, platform: SimPlatform, rng: Rng) -> Worker {
         Worker {
             platform,
             members: member.members.clone(),
             host: member.host.clone(),
             work: member.group.work,
             rng: RefCell::new(rng),
-            diary: diary.clone(),
+            recorder: recorder.clone(),
             queue: RefCell::default(),
             filled: Notify::new(),
         }
@@ -292,16 +292,16 @@ impl Worker {
             let planned = self.work.at(self.rng.borrow_mut().unit());
             let time = planned * self.members.work_factor(&self.host);
             // Probes come to all partitions at once. As work they could exceed timeouts that the load never does.
-            if !time.is_zero() && !self.diary.is_probe(delivery) {
+            if !time.is_zero() && !self.recorder.is_probe(delivery) {
                 self.platform.clock().sleep(time).await;
             }
-            self.diary.processed(delivery);
+            self.recorder.processed(delivery);
         }
     }
 
     /// Makes the run wait for the work on these records.
     fn holds(&self, deliveries: &Range<usize>) -> Option<Busy> {
-        (!deliveries.is_empty() && !self.work.max().is_zero()).then(|| self.diary.takes_in_hand())
+        (!deliveries.is_empty() && !self.work.max().is_zero()).then(|| self.recorder.takes_in_hand())
     }
 
     fn hand_over(&self, deliveries: Range<usize>) {

@@ -20,8 +20,8 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_runtime::SimPlatform;
 use tribunal_scenario::plan::{ConsumerPlan, OutputPlan, config_of_writer};
 
-use super::diary::Diary;
 use super::listener::Listener;
+use super::recorder::MemberRecorder;
 use super::{GOODBYE, Load, Member, POLL, Worker, committed_behind};
 use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome};
 use crate::run::workload::DeathGuard;
@@ -178,9 +178,9 @@ pub(super) async fn exactly_once(
     stream: &Rng,
     fenced: Option<Instant>,
 ) -> Ended {
-    let diary = Diary::begin(&member.load, &member.group.id, &member.host, &member.partitions);
-    diary.restarting_since(fenced);
-    let _end = diary.end_guard();
+    let recorder = MemberRecorder::begin(&member.load, &member.group.id, &member.host, &member.partitions);
+    recorder.restarting_since(fenced);
+    let _end = recorder.end_guard();
     let consumer = Consumer::start(
         platform.clone(),
         member.bootstrap.clone(),
@@ -194,15 +194,15 @@ pub(super) async fn exactly_once(
     let mut session = ExactlyOnce::new(consumer, producer);
     let consumer = session.consumer().handle();
     // Nothing is committed but in transactions.
-    let listener = Listener::new(diary.clone(), Rc::default());
+    let listener = Listener::new(recorder.clone(), Rc::default());
     session
         .subscribe(member.kind.topics.clone(), listener)
         .expect("the plan names the group, and a member that has just started was not refused");
-    let worker = Worker::new(member, &diary, platform.clone(), stream.fork("work"));
+    let worker = Worker::new(member, &recorder, platform.clone(), stream.fork("work"));
     let id = output.config.transactional_id.clone().unwrap_or_default();
     while !member.members.must_leave(&member.host) {
-        let polled = diary.during(&consumer, session.poll(POLL)).await;
-        if diary.was_refused() {
+        let polled = recorder.during(&consumer, session.poll(POLL)).await;
+        if recorder.was_refused() {
             return Ended::Left;
         }
         let positions = consumer.positions();
@@ -210,14 +210,14 @@ pub(super) async fn exactly_once(
         let work = async |transaction: &Transaction<'_, SimPlatform>, records: Vec<ConsumedRecord>| {
             let number = output.load.began(output.index, &id, transaction);
             let mut answers = Answers::new(&output.load);
-            for (delivery, from) in diary.delivered(&records).zip(&records) {
+            for (delivery, from) in recorder.delivered(&records).zip(&records) {
                 answers.during(worker.process(delivery..delivery + 1)).await;
                 let record = output.draft(&platform, from);
                 output.load.sent_in(number, record.id);
                 answers.expect((), told(record.id, &output.config, record.send_in(transaction)));
             }
             output.load.asks_for_commit(number);
-            let commits = diary.commits(&committed_behind(&records, &positions));
+            let commits = recorder.commits(&committed_behind(&records, &positions));
             done.replace(Some(Done { transaction: number, commits, answers }));
             true
         };
@@ -233,7 +233,7 @@ pub(super) async fn exactly_once(
         };
         if let Some(Done { transaction, commits, mut answers }) = done.take() {
             output.load.ended(transaction, outcome.as_ref());
-            diary.committed(commits, &outcome.unwrap_or(Outcome::Ok(())));
+            recorder.committed(commits, &outcome.unwrap_or(Outcome::Ok(())));
             answers.rest().await;
         }
         if let Err(BeginError::Lost(_)) = round {

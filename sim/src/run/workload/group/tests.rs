@@ -17,8 +17,8 @@ use tribunal_engine::time::{Instant, Timestamp};
 use tribunal_runtime::{HostId, HostSettings, RuntimeSettings, SimPlatform, Simulation};
 
 use super::committed_behind;
-use super::diary::Diary;
 use super::listener::Listener;
+use super::recorder::MemberRecorder;
 use crate::evidence::history::{CommitOutcome, MemberLife, Ownership, RecordId, Send, SendOutcome};
 use crate::run::workload::Load;
 
@@ -29,7 +29,7 @@ struct Boot {
     simulation: Simulation,
     host: HostId,
     load: Load,
-    diary: Diary,
+    recorder: MemberRecorder,
 }
 
 fn at(millis: u64) -> Instant {
@@ -73,8 +73,8 @@ impl Boot {
         simulation.add_host("broker", HostSettings::default());
         let host = simulation.add_host("billing-0", HostSettings::default());
         let load = Load::new(simulation.handle());
-        let diary = Diary::begin(&load, "billing", "billing-0", &[partition(0), partition(1)]);
-        Boot { simulation, host, load, diary }
+        let recorder = MemberRecorder::begin(&load, "billing", "billing-0", &[partition(0), partition(1)]);
+        Boot { simulation, host, load, recorder }
     }
 
     /// The record was sent as [`record`] has it.
@@ -120,9 +120,9 @@ fn brief(ownership: &Ownership) -> (u32, &str, i32, Instant, Option<Instant>, bo
 fn a_partition_is_owned_until_it_is_given_up() {
     let mut boot = Boot::new();
     boot.pass_to(10);
-    boot.diary.owns(Some(&member("a", 3)), &[partition(0), partition(1)]);
+    boot.recorder.owns(Some(&member("a", 3)), &[partition(0), partition(1)]);
     boot.pass_to(20);
-    boot.diary.gives_up(&[partition(1)], true);
+    boot.recorder.gives_up(&[partition(1)], true);
     let life = boot.life();
     let owned: Vec<_> = life.ownerships.iter().map(brief).collect();
     assert_eq!(owned, [(0, "a", 3, at(10), None, false), (1, "a", 3, at(10), Some(at(20)), true)]);
@@ -131,11 +131,11 @@ fn a_partition_is_owned_until_it_is_given_up() {
 #[test]
 fn what_a_member_keeps_under_another_id_it_owns_anew() {
     let mut boot = Boot::new();
-    boot.diary.owns(Some(&member("a", 3)), &[partition(0)]);
+    boot.recorder.owns(Some(&member("a", 3)), &[partition(0)]);
     boot.pass_to(10);
-    boot.diary.owns(Some(&member("a", 4)), &[]);
+    boot.recorder.owns(Some(&member("a", 4)), &[]);
     assert_eq!(boot.life().ownerships.len(), 1, "a later generation of the same member");
-    boot.diary.owns(Some(&member("b", 5)), &[partition(1)]);
+    boot.recorder.owns(Some(&member("b", 5)), &[partition(1)]);
     let life = boot.life();
     let owned: Vec<_> = life.ownerships.iter().map(brief).collect();
     let before = (0, "a", 3, at(0), Some(at(10)), false);
@@ -145,14 +145,14 @@ fn what_a_member_keeps_under_another_id_it_owns_anew() {
 #[test]
 fn a_record_belongs_to_the_ownership_that_lasts() {
     let mut boot = Boot::new();
-    boot.diary.owns(Some(&member("a", 3)), &[partition(0)]);
-    boot.diary.gives_up(&[partition(0)], false);
-    boot.diary.owns(Some(&member("a", 5)), &[partition(0)]);
+    boot.recorder.owns(Some(&member("a", 3)), &[partition(0)]);
+    boot.recorder.gives_up(&[partition(0)], false);
+    boot.recorder.owns(Some(&member("a", 5)), &[partition(0)]);
     boot.was_sent();
     boot.pass_to(10);
-    assert_eq!(boot.diary.delivered(&[record(0, 41), record(0, 42)]), 0..2);
+    assert_eq!(boot.recorder.delivered(&[record(0, 41), record(0, 42)]), 0..2);
     boot.pass_to(20);
-    boot.diary.processed(1);
+    boot.recorder.processed(1);
     let deliveries = boot.life().deliveries;
     assert!(deliveries.iter().all(|delivery| (delivery.ownership, delivery.at) == (1, at(10))));
     assert!(deliveries.iter().all(|delivery| delivery.record == Some(RECORD)));
@@ -163,7 +163,7 @@ fn a_record_belongs_to_the_ownership_that_lasts() {
 #[test]
 fn whoever_reads_what_it_was_not_given_owns_it_as_nobody() {
     let boot = Boot::new();
-    boot.diary.delivered(&[record(1, 5)]);
+    boot.recorder.delivered(&[record(1, 5)]);
     let life = boot.life();
     let owned: Vec<_> = life.ownerships.iter().map(brief).collect();
     assert_eq!(owned, [(1, "", -1, at(0), None, false)]);
@@ -176,11 +176,11 @@ fn a_commit_ends_as_the_coordinator_said() {
     let error = || ClientError::Broker(ErrorCode::IllegalGeneration);
     let endings = [Outcome::Ok(()), Outcome::Failed(error()), Outcome::Unknown(error())];
     for ending in &endings {
-        let sent = boot.diary.commits(&offsets(&[(0, 5)]));
-        boot.diary.committed(sent, ending);
+        let sent = boot.recorder.commits(&offsets(&[(0, 5)]));
+        boot.recorder.committed(sent, ending);
     }
     boot.pass_to(10);
-    boot.diary.commits(&offsets(&[(0, 6)]));
+    boot.recorder.commits(&offsets(&[(0, 6)]));
     let commits = boot.life().commits;
     let refused = error().to_string();
     let expected = [
@@ -211,8 +211,8 @@ fn positions_that_are_set_anew_and_automatic_commits_are_noted() {
         ConsumerEvent::Truncated { partition: partition(1), from: Offset(9), to: Offset(7) },
         ConsumerEvent::Committed { offsets: offsets(&[(1, 7)]), outcome: Outcome::Ok(()), automatic: true },
     ];
-    boot.diary.note_events(events);
-    assert!(!boot.diary.was_refused());
+    boot.recorder.note_events(events);
+    assert!(!boot.recorder.was_refused());
     let life = boot.life();
     let resets: Vec<_> = life.resets.iter().map(|reset| (reset.partition, reset.from, reset.to)).collect();
     assert_eq!(resets, [(0, None, Offset(3)), (1, Some(Offset(9)), Offset(7))]);
@@ -222,17 +222,17 @@ fn positions_that_are_set_anew_and_automatic_commits_are_noted() {
 #[test]
 fn a_group_that_refuses_its_member_ends_the_loop() {
     let boot = Boot::new();
-    assert!(!boot.diary.was_refused());
-    boot.diary.note_events(vec![ConsumerEvent::GroupFailed { error: ErrorCode::FencedInstanceId }]);
-    assert!(boot.diary.was_refused());
-    boot.diary.note_events(Vec::new());
-    assert!(boot.diary.was_refused(), "a callback heard of it first");
+    assert!(!boot.recorder.was_refused());
+    boot.recorder.note_events(vec![ConsumerEvent::GroupFailed { error: ErrorCode::FencedInstanceId }]);
+    assert!(boot.recorder.was_refused());
+    boot.recorder.note_events(Vec::new());
+    assert!(boot.recorder.was_refused(), "a callback heard of it first");
 }
 
 #[test]
 fn the_end_of_a_process_is_noted_however_it_comes() {
     let mut boot = Boot::new();
-    let guard = boot.diary.end_guard();
+    let guard = boot.recorder.end_guard();
     boot.pass_to(30);
     assert_eq!(boot.life().ended, None);
     drop(guard);
@@ -242,9 +242,9 @@ fn the_end_of_a_process_is_noted_however_it_comes() {
 #[test]
 fn what_comes_after_the_run_is_written_nowhere() {
     let boot = Boot::new();
-    let (guard, history) = (boot.diary.end_guard(), boot.load.finish());
-    boot.diary.owns(Some(&member("a", 1)), &[partition(0)]);
-    assert_eq!(boot.diary.commits(&offsets(&[(0, 5)])), 0..0);
+    let (guard, history) = (boot.recorder.end_guard(), boot.load.finish());
+    boot.recorder.owns(Some(&member("a", 1)), &[partition(0)]);
+    assert_eq!(boot.recorder.commits(&offsets(&[(0, 5)])), 0..0);
     drop(guard);
     assert_eq!((history.members.len(), history.members[0].ended), (1, None));
     assert!(boot.load.finish().members.is_empty());
@@ -252,9 +252,9 @@ fn what_comes_after_the_run_is_written_nowhere() {
 
 /// A listener of a member that owns both partitions and could not commit 5 and 6; what is left to commit.
 fn listener(boot: &Boot) -> (Listener, Rc<RefCell<Offsets>>) {
-    boot.diary.owns(Some(&member("a", 3)), &[partition(0), partition(1)]);
+    boot.recorder.owns(Some(&member("a", 3)), &[partition(0), partition(1)]);
     let uncommitted = Rc::new(RefCell::new(offsets(&[(0, 5), (1, 6)])));
-    (Listener::new(boot.diary.clone(), uncommitted.clone()), uncommitted)
+    (Listener::new(boot.recorder.clone(), uncommitted.clone()), uncommitted)
 }
 
 #[test]
@@ -293,7 +293,7 @@ fn a_member_that_has_lost_partitions_commits_nothing_of_them() {
 #[test]
 fn what_is_assigned_is_owned() {
     let mut boot = Boot::new();
-    let listener = Listener::new(boot.diary.clone(), Rc::default());
+    let listener = Listener::new(boot.recorder.clone(), Rc::default());
     let consumer = boot.consumer();
     let callback = async move { listener.assigned(consumer, vec![partition(1)]).await };
     boot.simulation.spawn(boot.host, "test", callback);

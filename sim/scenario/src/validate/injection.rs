@@ -7,13 +7,17 @@ use super::{action, alter};
 use crate::action::Action;
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::limits::{PICKS_MAX, WEIGHT_MAX};
-use crate::plan::Strike;
+use crate::plan::Injection;
 use crate::read::Section;
 use crate::{codes, schema};
 
-pub(super) fn strikes(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Option<Vec<Strike>> {
+pub(super) fn injections(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    names: &Names<'_>,
+) -> Option<Vec<Injection>> {
     let Some(node) = section.node("pick") else {
-        return strike(sink, section, names).map(|strike| vec![strike]);
+        return injection(sink, section, names).map(|injection| vec![injection]);
     };
     let of_strikes = schema::STRIKE_ITSELF.iter().chain(schema::ACTION_KEYS);
     for entry in of_strikes.filter_map(|key| section.entry(key)) {
@@ -35,7 +39,7 @@ pub(super) fn strikes(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<
         sink.push(node.span, problem.label(format!("expected 1 to {PICKS_MAX}")));
         return None;
     }
-    let read: Vec<Option<Strike>> = nodes
+    let read: Vec<Option<Injection>> = nodes
         .iter()
         .enumerate()
         .map(|(index, node)| {
@@ -47,13 +51,13 @@ pub(super) fn strikes(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<
             let head = Span { start: node.span.start, end: node.span.start + 1 };
             let entry = Section { path: &path, table, head };
             entry.check_keys(sink, schema::STRIKE);
-            strike(sink, &entry, names)
+            injection(sink, &entry, names)
         })
         .collect();
     read.into_iter().collect()
 }
 
-fn strike(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Option<Strike> {
+fn injection(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Option<Injection> {
     let duration = section.duration_range(sink, "for");
     if let Some((duration, node)) = duration.zip(section.node("for"))
         && duration.max.is_zero()
@@ -84,5 +88,5 @@ fn strike(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Opti
     } else {
         Properties::new()
     };
-    Some(Strike { weight: u32::try_from(weight?).ok()?, action, targets, duration, stagger, config })
+    Some(Injection { weight: u32::try_from(weight?).ok()?, action, targets, duration, stagger, config })
 }

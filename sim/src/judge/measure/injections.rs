@@ -5,12 +5,12 @@ use tribunal_engine::message::ApiKey;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
-use tribunal_scenario::plan::Strike;
+use tribunal_scenario::plan::Injection;
 use tribunal_scenario::request_fault::{RequestFault, RequestFaultKind};
 
 use super::{AT_ONCE, Span};
 use crate::evidence::fault::{FaultRecord, Sides, Turn};
-use crate::evidence::view::{Happening, What};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 use crate::run::RunOutcome;
 
 /// The brokers among its targets.
@@ -59,7 +59,7 @@ pub(super) fn barrier<'a>(
 
 /// Whether it is a fault by request under which every Produce request gets its response in time.
 pub(super) fn lets_writes_be_answered(plan: &Plan, fault: &FaultRecord) -> bool {
-    let Some((_, Strike { action: Action::Requests(requests), .. })) = fault.planned(plan) else {
+    let Some((_, Injection { action: Action::Requests(requests), .. })) = fault.planned(plan) else {
         return false;
     };
     matches!(requests.kind, RequestFaultKind::Refuse(_)) || !requests.apis.contains(&ApiKey::Produce)
@@ -74,7 +74,7 @@ pub(super) fn refusing<'a>(
 ) -> Option<&'a FaultRecord> {
     let writers = writers(plan, run, topic);
     run.faults.iter().find(|fault| {
-        let Some((_, Strike { action: Action::Requests(requests), .. })) = fault.planned(plan) else {
+        let Some((_, Injection { action: Action::Requests(requests), .. })) = fault.planned(plan) else {
             return false;
         };
         let covered = super::active(fault, run.end())
@@ -141,8 +141,8 @@ pub(super) fn stops_process(action: &Action) -> bool {
 }
 
 /// What happened from one time to another, both included.
-pub(super) fn during(run: &RunOutcome, from: Instant, to: Instant) -> impl Iterator<Item = &Happening> {
-    let all = &run.view.happenings;
+pub(super) fn during(run: &RunOutcome, from: Instant, to: Instant) -> impl Iterator<Item = &ClusterEvent> {
+    let all = &run.view.cluster_events;
     all[all.partition_point(|one| one.at < from)..].iter().take_while(move |one| one.at <= to)
 }
 
@@ -161,7 +161,7 @@ pub(super) fn ended(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Optio
 pub(super) fn gone(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Instant {
     let end = ended(plan, run, fault).unwrap_or(Instant::from_nanos(u64::MAX));
     let brokers = brokers(fault);
-    let started = during(run, began, end).filter(|one| one.what == What::Started);
+    let started = during(run, began, end).filter(|one| one.what == ClusterEventKind::Started);
     let mut started = started.filter_map(|one| one.node);
     match started.any(|node| brokers.contains(&node)) {
         true => end.after(plan.cluster.config.broker_session_timeout),
@@ -172,7 +172,7 @@ pub(super) fn gone(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: In
 /// When a fault with `stagger` struck its second target, its third and so on, each until it was back. A broker that starts again
 /// is kept out until its old session is over. Turns of clients do not count: one that is stopped keeps no other from writing.
 pub(super) fn later_turns(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Span> {
-    let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+    let action = fault.planned(plan).map(|(_, injection)| &injection.action);
     let back = |turn: &Turn| match action {
         Some(Action::Pause) => turn.until,
         _ if turn.target.starts_with("broker ") => {

@@ -9,7 +9,7 @@ use tribunal_engine::time::Instant;
 /// Something happened to a process or to the network.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "the fields are the field's words; the variants say what happened")]
-pub enum What {
+pub enum ClusterEventKind {
     /// A machine said so.
     Event(Event),
     /// A process was started.
@@ -63,13 +63,13 @@ impl fmt::Display for Phase {
 
 /// One thing that happened.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Happening {
+pub struct ClusterEvent {
     /// True virtual time.
     pub at: Instant,
     /// The process it is about; `None` for what is about none.
     pub node: Option<NodeId>,
     /// What.
-    pub what: What,
+    pub what: ClusterEventKind,
 }
 
 /// Whether an event is about a replica of one of the brokers' own topics. A disk that fails is about its machine.

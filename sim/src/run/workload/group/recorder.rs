@@ -21,7 +21,7 @@ use crate::evidence::history::{
 
 /// Writes down one boot of a member. Clones write the same one.
 #[derive(Clone)]
-pub(super) struct Diary {
+pub(super) struct MemberRecorder {
     load: Load,
     /// Index into the members of the history.
     life: usize,
@@ -34,7 +34,7 @@ pub(super) struct Diary {
 }
 
 /// Notes the end of the process, however it ends: a process that dies drops it.
-pub(super) struct EndGuard(Diary);
+pub(super) struct EndGuard(MemberRecorder);
 
 impl Drop for EndGuard {
     fn drop(&mut self) {
@@ -43,12 +43,17 @@ impl Drop for EndGuard {
     }
 }
 
-impl Diary {
-    pub(super) fn begin(load: &Load, group: &str, host: &str, partitions: &[TopicPartition]) -> Diary {
+impl MemberRecorder {
+    pub(super) fn begin(
+        load: &Load,
+        group: &str,
+        host: &str,
+        partitions: &[TopicPartition],
+    ) -> MemberRecorder {
         let mut history = load.history.borrow_mut();
         let life = MemberLife::new(group, host, load.handle.now(), partitions.to_vec());
         history.members.push(life);
-        Diary {
+        MemberRecorder {
             load: load.clone(),
             life: history.members.len() - 1,
             indexes: Rc::new(partitions.iter().cloned().zip(0..).collect()),
