@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The checks that `run` and `full` share, one function each. docs/develop.md describes them.
+# The checks that `run` and `full` share, one function each. README.md describes them.
 # A check with `$1` runs a sample with the build of the tests if that is `sample`, and everything with the release build otherwise.
 
 # Builds the command for a tier, and sets `tribunal` to its path.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures everything in docs/figures.md and rewrites that file. That takes 80 minutes, in which the machine should do nothing else.
+"""Measures everything in bench/figures.md and rewrites that file. That takes 80 minutes, in which the machine should do nothing else.
 With the names of parts it measures only those, and the others stay as they are.
 
 Needs what bench/served/run.py and bench/tuned.sh need, and pip, with which it installs noida-db into target/."""
@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-FIGURES = Path("docs/figures.md")
+FIGURES = Path("bench/figures.md")
 TRIBUNAL = "target/release/tribunal"
 TUNED = "target/tuned/tribunal"
 NOIDA = "0.2.3"
@@ -31,7 +31,7 @@ These five figures summarize how fast Tribunal simulates a cluster and how fast 
 
 On a virtual machine, results differ by up to half from one measurement to the next, so ratios are more reliable than absolute
 values. Apache Kafka is designed for more cores and longer runs, may do better with them, and
-[is faster at some tasks](#where-kafka-is-faster). `bench/figures.py` measures everything and writes this page.
+[is faster at some tasks](#where-kafka-is-faster). `bench/figures.py` measures the figures of this page and writes it.
 """
 
 BENCHES = """\
@@ -39,7 +39,7 @@ BENCHES = """\
 
 {machine}
 
-From `cargo bench`; [performance.md](performance.md#benchmarks) describes each benchmark. A baseline is the least work that the
+From `cargo bench`; [README.md](README.md#run-the-benchmarks) describes each benchmark. A baseline is the least work that the
 machine must do for the same result. "Simulated s/s" is simulated seconds per second of real time.
 
 ```text
@@ -67,7 +67,7 @@ CAMPAIGNS = """\
 
 {machine}
 
-Each command uses all cores. It ran with the release build and with the [tuned build](performance.md#a-faster-build), and both
+Each command uses all cores. It ran with the release build and with the [tuned build](README.md#a-faster-build), and both
 wrote identical results. The figures are for the direct network (`--network direct`).
 
 | Command | What it runs | Seconds | Seconds, tuned | Ratio | Peak memory MiB |
@@ -113,7 +113,7 @@ Kafka reads faster where the ratio for "read/s" is below 1. It also does better 
   long.
 - **Offset lookup by timestamp.** Tribunal decompresses the whole batch.
 - **The first read after a restart.** Tribunal scans a segment for corruption the first time it is read
-  ([corrupt records](operate.md#corrupt-records)).
+  ([corrupt records](../docs/operate.md#corrupt-records)).
 
 ### Method
 

@@ -13,7 +13,7 @@ if [ $# != 0 ]; then
     exit 2
 fi
 
-# Scenarios with their seeds: records, restarts, groups, transactions, compaction. None of them is measured in docs/figures.md.
+# Scenarios with their seeds: records, restarts, groups, transactions, compaction. None of them is measured in bench/figures.md.
 scenarios="acks:1..8 rolling-restart:1..3 coordinator-crash:1 exactly-once:1 compaction:1"
 
 host=$(rustc --print host-tuple)

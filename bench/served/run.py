@@ -302,7 +302,7 @@ def main():
         name, peer, nodes, warming, series = "noida-db", noida, 1, [], [(librdkafka, ALONE)]
     series = [(client, chosen) for client, some in series if (chosen := [case for case in some if given.only in str(case)])]
     if not series:
-        parser.error(f"no load has {given.only!r} in its name; docs/figures.md has the names")
+        parser.error(f"no load has {given.only!r} in its name; bench/figures.md has the names")
     with memory.at_hand():
         least = floors([case for _, some in series for case in some], given.rounds)
 

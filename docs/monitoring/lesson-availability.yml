@@ -1,4 +1,4 @@
-# For the lesson in docs/alerts.md: these rules watch only availability, and miss a loss of records.
+# For the lesson in docs/metrics.md: these rules watch only availability, and miss a loss of records.
 groups:
   - name: availability
     rules:

@@ -1,4 +1,4 @@
-# For the lesson in docs/alerts.md: these rules have no `for`, and page at a harmless restart.
+# For the lesson in docs/metrics.md: these rules have no `for`, and page at a harmless restart.
 groups:
   - name: impatient
     rules:

@@ -10,7 +10,7 @@ pub enum HighWatermarkQuorum {
     /// Every member of the maximal ISR: the committed ISR and the one proposed to the controller (KIP-497).
     #[default]
     MaximalIsr,
-    /// The committed ISR only: a proposed member may be elected without the data (docs/bugs.md B18).
+    /// The committed ISR only: a proposed member may be elected without the data (scenarios/museum/README.md B18).
     CommittedIsr,
     /// Like the maximal ISR, less the member with the highest id that is not the leader: an off-by-one member.
     IgnoreOneMember,
@@ -127,7 +127,7 @@ pub enum EligibleLeaders {
     /// Yes (KIP-966 part 1; `eligible.leader.replicas.version` = 1, as new clusters have it from Kafka 4.1 on).
     #[default]
     Kept,
-    /// No: the last member of an ISR stays in it, whatever it has lost meanwhile (docs/bugs.md B24, last replica
+    /// No: the last member of an ISR stays in it, whatever it has lost meanwhile (scenarios/museum/README.md B24, last replica
     /// standing).
     Off,
 }
@@ -171,7 +171,7 @@ pub enum IsrRollback {
     /// Those that prove that the controller did not apply it.
     #[default]
     DefiniteErrors,
-    /// Every failure, a lost answer too: the controller may have applied it (docs/bugs.md B19).
+    /// Every failure, a lost answer too: the controller may have applied it (scenarios/museum/README.md B19).
     AnyError,
 }
 

@@ -1,4 +1,4 @@
-"""How our events differ from Debezium's, as docs/capture-postgresql.md lists it. All other bytes must be equal."""
+"""How our events differ from Debezium's, as docs/connect.md lists it. All other bytes must be equal."""
 
 import re
 

@@ -10,7 +10,7 @@
 //! - if all of those stopped uncleanly, the last leader leads, or under `LastResort::LongestLog` whoever of them has the
 //!   longest log. Until then they are the last known eligible leaders;
 //! - the leader epoch rises exactly when the leader is written, and it is written when replicas go, so that nobody
-//!   counts what a removed replica had (docs/bugs.md B17);
+//!   counts what a removed replica had (scenarios/museum/README.md B17);
 //! - without eligible leaders the last member of an ISR is never removed.
 
 use std::cmp::Reverse;

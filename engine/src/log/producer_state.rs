@@ -6,7 +6,7 @@
 //! are for what producers send; what a leader sends its followers is taken as it is. Leader and followers keep the same
 //! state, because it is a function of the batches of the log: whoever leads next knows what the leader before knew.
 //!
-//! A producer nobody knows may begin with any sequence number, as in Kafka (docs/bugs.md B51): its batches may have
+//! A producer nobody knows may begin with any sequence number, as in Kafka (scenarios/museum/README.md B51): its batches may have
 //! been deleted by retention, or its state may have expired.
 //!
 //! The state is kept as steps: each batch and each end of a transaction, with the state after it. **Truncation** takes

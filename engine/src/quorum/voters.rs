@@ -2,7 +2,7 @@
 //!
 //! Who may vote is configured (`controller.quorum.voters`). Whether a voter still has what it has said is on its disk
 //! is another question: one that lost its disk and comes back under its id has forgotten its votes and its records, and
-//! with it a majority could elect a leader that lacks what was committed (docs/bugs.md B74). So a voter is an id **and** the
+//! with it a majority could elect a leader that lacks what was committed (scenarios/museum/README.md B74). So a voter is an id **and** the
 //! id of the directory its log lies in. Which directories these are stands in the log itself, in records of the whole
 //! set ([`MetadataRecord::Voters`]), and counts from the moment such a record is in a log, as Raft has it.
 //!

@@ -3,7 +3,7 @@
 //! The **maximal ISR** is the committed ISR together with the one proposed to the controller: the controller may
 //! already have committed the proposal, so the high watermark waits for both (KIP-497). Shrinking is checked by
 //! time, expanding on each fetch. A proposal is rolled back only when the controller proves that it was not
-//! applied; every other failure leaves it pending until metadata or a retry decides (docs/bugs.md B19).
+//! applied; every other failure leaves it pending until metadata or a retry decides (scenarios/museum/README.md B19).
 
 use std::collections::BTreeMap;
 
@@ -133,7 +133,7 @@ impl Leader {
         if let Some(epoch) = self.wanted_epoch {
             self.ask_for(epoch);
         }
-        // A replica that was removed and comes again starts from nothing (docs/bugs.md B17).
+        // A replica that was removed and comes again starts from nothing (scenarios/museum/README.md B17).
         self.followers.retain(|follower, _| image.replicas.contains(follower));
         for replica in image.replicas.iter().filter(|replica| **replica != me) {
             self.followers.entry(*replica).or_insert_with(|| Progress::new(None));
@@ -281,7 +281,7 @@ impl Replica {
     }
 
     /// Takes note of a follower's fetch, unless its log parts from ours: then what it claims to have is not ours
-    /// and must not count (docs/bugs.md B31).
+    /// and must not count (scenarios/museum/README.md B31).
     ///
     /// # Errors
     /// Epoch errors, OFFSET_OUT_OF_RANGE, NOT_LEADER_OR_FOLLOWER.

@@ -58,7 +58,7 @@ def test_the_lesson():
 
 
 def test_the_samples_of_the_manual():
-    page = (ROOT / "docs/alerts.md").read_text()
+    page = (ROOT / "docs/metrics.md").read_text()
     samples = re.findall(r"```bash\ntribunal (.*)\n```\n\n```text\n((?s:.*?))```", page)
     assert len(samples) == 3
     for command, sample in samples:

@@ -147,13 +147,13 @@ codes! {
     BAD_STREAM = "T035" local "a stream that cannot run":
         "`steps` has any number of `filter`, `flat-map` and `rekey`, at most one `join` among them, then at most one \
          `aggregate` with its `window`, and ends with `to`. Only other streams may read the topic that it writes. \
-         docs/stream-scenarios.md describes each step.";
+         docs/streams.md describes each step.";
     BAD_CONNECTOR = "T036" local "a connector that cannot run":
         "Each [database.NAME] is captured by exactly one [connector.NAME], and nobody else uses that connector's topics. \
-         docs/connector-scenarios.md describes both tables.";
+         docs/connect.md describes both tables.";
     BAD_SITES = "T037" local "sites or a mirror that cannot run":
         "Each direction between two sites has at most one [mirror.NAME], whose topics must fit into the sites. A fault acts in one \
-         site, or between whole sites. A group can fail over only to where its topics are mirrored. docs/sites.md has the rules.";
+         site, or between whole sites. A group can fail over only to where its topics are mirrored. docs/mirror.md has the rules.";
     NO_LOAD = "T101" whole "nothing is produced":
         "Without a producer no record is written, and most guarantees end as `not tested`.";
     MIN_INSYNC_UNUSED = "T102" whole "min.insync.replicas protects no write":

@@ -1,4 +1,4 @@
-//! A voter is its id and its directory (KIP-853; docs/bugs.md B74).
+//! A voter is its id and its directory (KIP-853; scenarios/museum/README.md B74).
 
 use super::Voters;
 use crate::id::NodeId;

@@ -118,7 +118,7 @@ fn leave_out(sink: &mut Sink<'_>, entry: Entry, is_strict: bool, left_out: &mut 
         Some(effect) => left_out.not_simulated.push((entry, effect)),
         None if slip.is_some() || is_strict && !is_known => {
             let help = slip.or_else(|| nearest(name, simulated())).map_or_else(
-                || "docs/connector-scenarios.md lists the settings; those of the producer begin with `producer.`".to_owned(),
+                || "docs/connect.md lists the simulated settings; those of the producer begin with `producer.`".to_owned(),
                 |meant| format!("did you mean `{meant}`?"),
             );
             let problem = TextProblem::new(

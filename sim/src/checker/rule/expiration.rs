@@ -1,5 +1,5 @@
 //! Idempotence lasts as long as a partition knows the producer. It forgets one whose last batch is older than
-//! `producer.id.expiration.ms`, and then takes any sequence number from it (docs/bugs.md B51). Nor does a replica know one whose
+//! `producer.id.expiration.ms`, and then takes any sequence number from it (scenarios/museum/README.md B51). Nor does a replica know one whose
 //! last batch retention had deleted before the replica copied the log: Apache Kafka 4.4.0 appends the retry there, too.
 
 use std::collections::BTreeMap;

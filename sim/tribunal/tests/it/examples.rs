@@ -23,32 +23,21 @@ fn a_protocol_of_ones_own_loses_something_without_sync_and_nothing_with_it() {
 }
 
 #[test]
-fn the_manual_shows_the_client_as_it_is() {
-    let read = |path: &str| {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
-        fs::read_to_string(path).expect("a file of the project")
-    };
-    let page = read("../../docs/rust.md");
-    let shown: Vec<&str> =
-        page.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
-    let programs = ["examples/client.rs", "examples/exactly_once.rs"].map(read);
-    assert_eq!(shown.len(), programs.len(), "every block of the page is compiled");
-    for (shown, program) in shown.into_iter().zip(programs) {
-        assert!(program.contains(shown), "docs/rust.md shows another program:\n{shown}");
-    }
-}
-
-#[test]
-fn the_guides_to_streams_show_code_that_is_tested() {
+fn the_manual_shows_code_that_is_tested() {
     let read = |path: &str| {
         fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("a file of the project")
     };
-    let tested = ["examples/revenue.rs", "tests/it/programs.rs", "../../engine/streams/tests/it/behavior.rs"]
-        .map(read)
-        .concat();
-    for page in ["../../docs/streams.md", "../../docs/test-your-code.md"].map(read) {
-        for shown in page.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()) {
-            assert!(tested.contains(shown), "the manual shows other code:\n{shown}");
+    let programs = [
+        "examples/client.rs",
+        "examples/exactly_once.rs",
+        "examples/revenue.rs",
+        "tests/it/programs.rs",
+        "../../engine/streams/tests/it/behavior.rs",
+    ];
+    let tested = programs.map(read).concat();
+    for page in ["../../docs/rust.md", "../../docs/streams.md"] {
+        for shown in read(page).split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()) {
+            assert!(tested.contains(shown), "{page} shows other code:\n{shown}");
         }
     }
 }

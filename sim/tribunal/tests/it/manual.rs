@@ -19,7 +19,21 @@ fn read(page: &str) -> String {
 
 /// The paths of all pages.
 fn pages() -> Vec<String> {
-    let beside_code = ["README.md", "engine/ARCHITECTURE.md", "sim/ARCHITECTURE.md", "scenarios/README.md"];
+    let beside_code = [
+        ".ci/README.md",
+        "README.md",
+        "bench/README.md",
+        "bench/figures.md",
+        "engine/ARCHITECTURE.md",
+        "engine/DIFFERENCES.md",
+        "engine/tests/README.md",
+        "reports/README.md",
+        "scenarios/README.md",
+        "scenarios/museum/README.md",
+        "sim/ARCHITECTURE.md",
+        "sim/MEASURES.md",
+        "sim/worlds/README.md",
+    ];
     let mut pages = beside_code.map(str::to_owned).to_vec();
     for directory in ["docs", "docs/reference"] {
         for entry in fs::read_dir(root().join(directory)).expect("a directory of the manual") {

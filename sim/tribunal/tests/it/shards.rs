@@ -66,7 +66,7 @@ fn what_does_not_belong_together_is_refused_with_one_line() {
 
 #[test]
 fn the_job_of_the_manual_runs_every_shard() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/many-machines.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/ci.md");
     let page = fs::read_to_string(page).expect("a page of the manual");
     let job = page.split("\n```bash\n").nth(1).and_then(|rest| rest.split("\n```").next()).expect("a job");
     let tasks = job.split("--array=1-").nth(1).and_then(|rest| rest.lines().next()).expect("an array");
@@ -172,7 +172,7 @@ fn a_slurm_task_that_is_submitted_again_runs_its_shard_and_never_the_whole_campa
 
 #[test]
 fn the_aws_batch_jobs_of_the_manual_limit_their_parallel_runs() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/many-machines.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/ci.md");
     let page = fs::read_to_string(page).expect("a page of the manual");
     let jobs = page.split("'command=tribunal,").skip(1).filter_map(|rest| rest.split('\'').next());
     let folder = folder("aws-batch");

@@ -53,7 +53,7 @@ fn faults() {
     body.extend(PROFILES.iter().map(|one| format!("\n### {}\n\n{}\n", one.name, one.description)));
     body.push_str("\n## Protocols and injected bugs\n\n");
     body.extend(ProtocolVariant::NAMED.iter().map(|(name, _, meaning)| format!("- `{name}`: {meaning}\n")));
-    let introduction = "The values of a fault's `action`, and of a cluster's `profile` and `protocol`. [Faults](../faults.md) has examples.";
+    let introduction = "The values of a fault's `action`, and of a cluster's `profile` and `protocol`. [Write a scenario](../write-a-scenario.md#add-faults) has examples.";
     expect_page("faults.md", "Fault actions, profiles and injected bugs", introduction, &body);
 }
 
