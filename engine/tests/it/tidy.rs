@@ -64,7 +64,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "fetch_session",
         ],
     ),
-    ("driver", &["broker", "controller", "quorum", "log", "machine", "storage", "wire"]),
+    ("driver", &["broker", "controller", "quorum", "log", "machine", "record", "storage", "wire"]),
     ("client", &["driver", "record", "wire", "storage", "fetch_session"]),
 ];
 /// Modules that may name the vocabulary besides their row.
@@ -93,7 +93,7 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("checker", &["evidence", "ledger"]),
     ("run", &["evidence", "ledger", "checker"]),
     ("judge", &["evidence", "ledger", "checker", "run"]),
-    ("campaign", &["run", "judge"]),
+    ("campaign", &["evidence", "run", "judge"]),
     ("report", &["evidence", "run", "judge", "campaign"]),
 ];
 

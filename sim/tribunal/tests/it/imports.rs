@@ -63,13 +63,19 @@ fn every_crate_imports_only_what_it_may() {
 
 #[test]
 fn turmoil_and_the_libraries_of_the_command_stay_in_their_crates() {
-    let owners = [("turmoil", "runtime"), ("turmoil-net", "runtime")];
-    let of_command = ["clap", "indicatif", "quick-junit", "mimalloc"].map(|library| (library, "tribunal"));
-    for (library, owner) in owners.into_iter().chain(of_command) {
+    let owners = [
+        ("turmoil", "runtime"),
+        ("turmoil-net", "runtime"),
+        ("clap", "serve tribunal"),
+        ("indicatif", "tribunal"),
+        ("quick-junit", "tribunal"),
+        ("mimalloc", "tribunal"),
+    ];
+    for (library, owner) in owners {
         let users = crates()
             .into_iter()
             .filter(|(name, _, used)| name != "bench" && used.iter().any(|one| one == library));
-        assert_eq!(users.map(|(name, ..)| name).collect::<Vec<_>>(), [owner], "{library}");
+        assert_eq!(users.map(|(name, ..)| name).collect::<Vec<_>>().join(" "), owner, "{library}");
     }
 }
 
