@@ -74,7 +74,7 @@ part_benches() {
 
 part_regressions() {
     build "$1"
-    for file in scenarios/regressions/*.toml; do
+    for file in sim/tests/regressions/*.toml; do
         quietly "$tribunal" run "$file" --no-advice --no-report
     done
 }

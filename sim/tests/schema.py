@@ -129,7 +129,7 @@ def main():
     def is_accepted(*files):
         return subprocess.run([tribunal, "check", "--quiet", *files], capture_output=True, check=False).returncode == 0
 
-    library = sorted((ROOT / "scenarios").rglob("*.toml"))
+    library = sorted([*(ROOT / "scenarios").rglob("*.toml"), *(ROOT / "sim/tests/regressions").glob("*.toml")])
     problems = [] if is_accepted(*(file for file in library if file.parent.name != "lib")) else ["check rejects the library"]
     with_warnings = [file for file in sorted((ROOT / "sim/tests/it/diagnostics").glob("*.toml")) if is_accepted(file)]
     problems += [f"{file}: {why}" for file in library + with_warnings if (why := complaint(file))]

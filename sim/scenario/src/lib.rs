@@ -131,7 +131,7 @@ pub(crate) fn planned(text: &str) -> Scenario {
 #[expect(clippy::disallowed_methods, reason = "their order does not matter")]
 pub(crate) fn example_files() -> Vec<std::path::PathBuf> {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let folders = ["scenarios", "scenarios/museum", "scenarios/regressions"];
+    let folders = ["scenarios", "scenarios/museum", "sim/tests/regressions"];
     let entries = folders.iter().flat_map(|folder| root.join(folder).read_dir().expect("a directory"));
     let paths = entries.map(|entry| entry.expect("an entry").path());
     paths.filter(|path| path.extension().is_some_and(|ending| ending == "toml")).collect()

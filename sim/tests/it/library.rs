@@ -56,9 +56,9 @@ fn first_break(plan: &Plan, seeds: u64, guarantee: Guarantee) -> Option<u64> {
 
 #[test]
 fn every_scenario_loads_without_a_warning_and_says_what_it_expects() {
-    let files = files(&root());
-    assert!(files.len() >= 7, "the library has shrunk to {}", files.len());
-    for file in files {
+    let library = files(&root());
+    assert!(library.len() >= 7, "the library has shrunk to {}", library.len());
+    for file in library.into_iter().chain(files(&root().join("../sim/tests/regressions"))) {
         let name = file.file_stem().expect("a name").to_string_lossy().into_owned();
         assert!(name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-'), "{name}");
         let (scenario, warnings) = load(&file)
@@ -240,7 +240,7 @@ fn the_compaction_scenario_compacts_every_replica_and_loses_nothing() {
 #[test]
 fn records_below_the_first_position_of_a_group_are_missed_and_the_loss_of_the_log_allows_it() {
     for file in ["written-below-the-first-position", "waiting-records-land-below-the-first-position"] {
-        let plan = variant(&format!("regressions/2026-12-28-{file}.toml"), "");
+        let plan = variant(&format!("../sim/tests/regressions/{file}.toml"), "");
         let verdict = verdict(&plan, &run(&plan, 4, RunOptions::default()), Guarantee::AtLeastOnceProcessing);
         let names_the_loss =
             matches!(&verdict, Verdict::Allowed { setting, .. } if setting.contains("replication.factor=1"));

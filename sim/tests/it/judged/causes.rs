@@ -117,11 +117,7 @@ fn each_of_two_losses_keeps_its_own_cause() {
 
 #[test]
 fn a_missing_start_is_told_and_is_no_damaged_tail() {
-    let run = judged(
-        "../../../../scenarios/regressions/2027-01-03-leader-ends-below-the-lost-starts.toml",
-        &[],
-        &[73],
-    );
+    let run = judged("../../regressions/leader-ends-below-the-lost-starts.toml", &[], &[73]);
     let story = &run.variants[0].exhibit.as_ref().expect("a run is shown").story;
     let told = |part: &str| story.iter().filter(|step| step.text.contains(part)).count();
     assert_eq!(
@@ -224,7 +220,7 @@ fn a_late_request_of_one_transaction_does_not_hide_a_known_bug() {
 
 #[test]
 fn a_partition_between_a_broker_and_a_consumer_loses_no_record_of_a_producer() {
-    let file = "../../../../scenarios/regressions/2027-01-04-leader-never-hears-of-its-election.toml";
+    let file = "../../regressions/leader-never-hears-of-its-election.toml";
     let run = judged(file, &[], &[8]);
     let variant = &run.variants[0];
     assert!(variant.figures.lost > 0);

@@ -39,7 +39,7 @@ fn offered(shell: Shell) -> Command {
         "explain" => with_words(command, explain::known()),
         // Only bash still completes files when no word matches.
         "run" | "check" | "replay" | "shrink" | "doctor" if shell == Shell::Bash => {
-            with_words(command, library::names().filter(|name| !name.starts_with("regressions/")).collect())
+            with_words(command, library::names().collect())
         }
         _ => command,
     });

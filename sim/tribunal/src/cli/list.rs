@@ -25,11 +25,10 @@ const FOLDER: &str = "scenarios";
 Examples:
   tribunal list
   tribunal list --match rebalance
-  tribunal list --all --match compaction
   tribunal list my-scenarios
 
 Without DIR, lists the directory `scenarios` if there is one here, otherwise the built-in scenarios, which `run` and the
-other commands accept by name. With DIR, lists every scenario in it, regressions included.
+other commands accept by name. With DIR, lists every scenario in it.
 
 Columns: file, variants × seeds, name, tags. A directory named lib holds included files and is skipped.")]
 pub(super) struct Arguments {
@@ -39,9 +38,6 @@ pub(super) struct Arguments {
     /// Show only scenarios with this text in their file name, name, hypothesis or tags (ignoring case)
     #[arg(long = "match", value_name = "WORD")]
     word: Option<String>,
-    /// Also show regressions: the scenarios that reproduce fixed bugs of Tribunal
-    #[arg(long)]
-    all: bool,
 }
 
 /// The part of the library that a scenario is in. A directory that the user names is one part.
@@ -49,26 +45,18 @@ pub(super) struct Arguments {
 enum Part {
     Lessons,
     KnownBugs,
-    Regressions,
 }
 
 impl Part {
     fn of(path: &Path) -> Part {
         let relative = path.strip_prefix(FOLDER).unwrap_or(path);
-        if relative.starts_with("museum") {
-            Part::KnownBugs
-        } else if relative.starts_with("regressions") {
-            Part::Regressions
-        } else {
-            Part::Lessons
-        }
+        if relative.starts_with("museum") { Part::KnownBugs } else { Part::Lessons }
     }
 
     fn title(self) -> &'static str {
         match self {
             Part::Lessons => "Lessons",
             Part::KnownBugs => "Known bugs, injected on purpose",
-            Part::Regressions => "Regressions: fixed bugs of Tribunal",
         }
     }
 }
@@ -139,25 +127,16 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     }
     let part = |path: &Path| if arguments.folder.is_some() { Part::Lessons } else { Part::of(path) };
     found.sort_by_cached_key(|path| (part(path), path.clone()));
-    let (rows, hidden): (Vec<Row>, Vec<Row>) = found
+    let rows: Vec<Row> = found
         .iter()
         .map(|path| Row::read(path, part(path)))
         .filter(|row| arguments.word.as_deref().is_none_or(|word| row.mentions(word)))
-        .partition(|row| arguments.all || row.part != Part::Regressions);
-    if let Some(word) = arguments.word.as_deref().filter(|_| rows.is_empty() && hidden.is_empty()) {
+        .collect();
+    if let Some(word) = arguments.word.as_deref().filter(|_| rows.is_empty()) {
         writeln!(streams.err, "tribunal: no scenario matches `{word}`; try a shorter word, such as a tag")?;
         return Ok(Exit::NothingTested);
     }
     write!(streams.out, "{}", draw(&rows, arguments.folder.is_none(), streams.style))?;
-    if !hidden.is_empty() {
-        let hidden = words::counted(hidden.len(), "regression");
-        let none = if rows.is_empty() { "no lesson or known bug matches; " } else { "" };
-        writeln!(
-            streams.err,
-            "{}",
-            streams.err_style.faint(&format!("{none}{hidden} not shown: add --all"))
-        )?;
-    }
     Ok(if rows.iter().all(|row| row.valid) { Exit::Met } else { Exit::Usage })
 }
 
@@ -176,9 +155,8 @@ fn draw(rows: &[Row], is_library: bool, style: Style) -> String {
         let is_stacked = style.terminal && style.width < first + second + NAME_WIDTH_MIN;
         for row in part {
             let file = if is_stacked { format!("{}\n  ", row.file) } else { pad(&row.file, first) };
-            // The title says what these prefixes say.
-            let short =
-                ["Planted bug: ", "Regression: "].iter().find_map(|prefix| row.name.strip_prefix(prefix));
+            // The title says what this prefix says.
+            let short = row.name.strip_prefix("Planted bug: ");
             let name = short.filter(|_| has_title).unwrap_or(&row.name);
             let room = style.width.saturating_sub(second + if is_stacked { 2 } else { first });
             let name =

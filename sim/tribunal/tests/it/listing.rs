@@ -10,7 +10,7 @@ fn files(listed: &str) -> Vec<&str> {
 }
 
 #[test]
-fn the_list_has_lessons_then_known_bugs_and_regressions_only_with_all() {
+fn the_list_has_lessons_then_known_bugs() {
     let folder = folder("list");
     let names = |directory: &str| -> Vec<String> {
         let files = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -21,17 +21,11 @@ fn the_list_has_lessons_then_known_bugs_and_regressions_only_with_all() {
             files.expect("a directory").map(|file| file.expect("an entry").file_name().display().to_string());
         files.filter_map(|file| Some(format!("{directory}{}", file.strip_suffix(".toml")?))).collect()
     };
-    let (regressions, others) = (names("regressions/"), [names(""), names("museum/")].concat());
+    let all = [names(""), names("museum/")].concat();
     let listed = done(&folder, "list");
     let shown = files(&listed);
-    assert!(
-        shown.len() == others.len() && others.iter().all(|name| shown.contains(&name.as_str())),
-        "{listed}"
-    );
+    assert!(shown.len() == all.len() && all.iter().all(|name| shown.contains(&name.as_str())), "{listed}");
     assert!(shown.is_sorted_by_key(|name| name.starts_with("museum/")), "{listed}");
-    let hint = String::from_utf8(tribunal(&folder, "list").stderr).expect("text");
-    assert_eq!(hint, format!("{} regressions not shown: add --all\n", regressions.len()));
-    assert_eq!(files(&done(&folder, "list --all")).len(), others.len() + regressions.len());
 }
 
 #[test]
@@ -53,14 +47,14 @@ fn match_looks_at_file_name_hypothesis_and_tags_in_any_case() {
 }
 
 #[test]
-fn a_directory_that_is_named_is_listed_with_its_regressions() {
+fn a_directory_that_is_named_is_listed_by_path_and_not_in_parts() {
     let folder = folder("list-directory");
-    fs::create_dir_all(folder.join("scenarios/regressions")).expect("a directory");
-    for file in ["scenarios/z.toml", "scenarios/regressions/a.toml"] {
+    fs::create_dir_all(folder.join("scenarios/museum")).expect("a directory");
+    for file in ["scenarios/z.toml", "scenarios/museum/a.toml"] {
         fs::write(folder.join(file), lesson("acks")).expect("written");
     }
-    assert_eq!(files(&done(&folder, "list")), ["scenarios/z.toml"]);
-    assert_eq!(files(&done(&folder, "list scenarios")), ["scenarios/regressions/a.toml", "scenarios/z.toml"]);
+    assert_eq!(files(&done(&folder, "list")), ["scenarios/z.toml", "scenarios/museum/a.toml"]);
+    assert_eq!(files(&done(&folder, "list scenarios")), ["scenarios/museum/a.toml", "scenarios/z.toml"]);
     assert!(refused(&folder, "list acks").contains("use --match acks"));
 }
 

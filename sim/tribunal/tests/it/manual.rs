@@ -32,6 +32,7 @@ fn pages() -> Vec<String> {
         "scenarios/museum/README.md",
         "sim/ARCHITECTURE.md",
         "sim/MEASURES.md",
+        "sim/tests/regressions/README.md",
         "sim/worlds/README.md",
     ];
     let mut pages = beside_code.map(str::to_owned).to_vec();

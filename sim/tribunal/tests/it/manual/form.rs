@@ -83,12 +83,9 @@ fn no_table_cell_is_an_essay() {
 #[test]
 fn no_page_has_a_date() {
     no_line_has(|_, line| {
-        // The files of regressions have a date in their names, and a link may lead to one.
-        let shown =
-            links(line).fold(line.to_owned(), |shown, link| shown.replace(&format!("]({link})"), "]"));
         let digits_as_zeros: String =
-            shown.chars().map(|c| if c.is_ascii_digit() { '0' } else { c }).collect();
-        digits_as_zeros.contains("0000-00-00").then_some(shown).into_iter().collect()
+            line.chars().map(|c| if c.is_ascii_digit() { '0' } else { c }).collect();
+        digits_as_zeros.contains("0000-00-00").then(|| line.to_owned()).into_iter().collect()
     });
 }
 
