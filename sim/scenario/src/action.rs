@@ -259,7 +259,7 @@ pub(crate) const KEYS: &[(&str, &str, &str)] = &[
     ("to", "string", "The site to which the clients fail over"),
 ];
 
-/// Every action that is built.
+/// Every action.
 pub const TABLE: &[Row] = &[
     Row {
         name: "crash",
@@ -530,7 +530,7 @@ pub const TABLE: &[Row] = &[
     },
 ];
 
-/// Every action that is built: its name in scenario files, and what happens.
+/// Every action: its name in scenario files, and what happens.
 pub const ACTIONS: &[(&str, &str)] = &named();
 
 const fn named() -> [(&'static str, &'static str); TABLE.len()] {

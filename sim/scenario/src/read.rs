@@ -61,7 +61,7 @@ impl<'t> Section<'t> {
         self.entry(key).map(|entry| &entry.node)
     }
 
-    /// Notes keys that the format does not have here, or that are not built.
+    /// Notes keys that the format does not have here.
     pub(crate) fn check_keys(&self, sink: &mut Sink<'_>, keys: &Keys) {
         for entry in &self.table.entries {
             let key = entry.key.as_str();
@@ -69,29 +69,20 @@ impl<'t> Section<'t> {
             if keys.built.contains(&key) {
                 continue;
             }
-            let problem = if keys.later.contains(&key) {
-                TextProblem::new(
-                    codes::NOT_BUILT,
-                    0..0,
-                    format!("`{path}` is part of the format but not implemented yet"),
-                )
-                .label("not implemented yet")
-            } else {
-                let problem = TextProblem::new(codes::UNKNOWN_KEY, 0..0, format!("unknown key `{path}`"));
-                let near = nearest(key, keys.built.iter().chain(keys.later).copied());
-                let near = near.or_else(|| keys.built.iter().copied().find(|built| is_akin(built, key)));
-                match (near, elsewhere(key)) {
-                    (Some(near), _) => problem.label("unknown key").help(format!("did you mean `{near}`?")),
-                    (None, Some(place)) => problem.label("does not belong here").help(place),
-                    (None, None) if entry.node.table().is_some() && self.path.contains('.') => {
-                        let (kind, name) = path.split_once('.').unwrap_or_default();
-                        let help = format!("a name with a dot needs quotes: [{kind}.\"{name}\"]");
-                        problem.label("read as a nested table").help(help)
-                    }
-                    (None, None) => problem
-                        .label("unknown key")
-                        .help(suggest(key, keys.built.iter().copied()).replace("possible", "keys here")),
+            let problem = TextProblem::new(codes::UNKNOWN_KEY, 0..0, format!("unknown key `{path}`"));
+            let near = nearest(key, keys.built.iter().copied());
+            let near = near.or_else(|| keys.built.iter().copied().find(|built| is_akin(built, key)));
+            let problem = match (near, elsewhere(key)) {
+                (Some(near), _) => problem.label("unknown key").help(format!("did you mean `{near}`?")),
+                (None, Some(place)) => problem.label("does not belong here").help(place),
+                (None, None) if entry.node.table().is_some() && self.path.contains('.') => {
+                    let (kind, name) = path.split_once('.').unwrap_or_default();
+                    let help = format!("a name with a dot needs quotes: [{kind}.\"{name}\"]");
+                    problem.label("read as a nested table").help(help)
                 }
+                (None, None) => problem
+                    .label("unknown key")
+                    .help(suggest(key, keys.built.iter().copied()).replace("possible", "keys here")),
             };
             sink.push(entry.key_span, problem);
         }
@@ -290,7 +281,7 @@ impl<'t> Section<'t> {
         }
         let path = self.path_of(key);
         let shape = Section { path: &path, table, head: entry.key_span };
-        shape.check_keys(sink, &Keys { built: &["p50", "p99", "max"], later: &[] });
+        shape.check_keys(sink, &Keys { built: &["p50", "p99", "max"] });
         let [p50, p99, max] = ["p50", "p99", "max"].map(|key| shape.duration(sink, key));
         if shape.entry("p50").is_none() || shape.entry("p99").is_none() {
             shape.missing(sink, "p50 and p99", "{ p50 = \"2ms\", p99 = \"15ms\", max = \"80ms\" }");

@@ -1,13 +1,10 @@
-//! The keys of every table: those that are built, and those the format defines for later.
+//! The keys of every table.
 
 use super::action::KEYS as KEYS_OF_ACTIONS;
 
 /// Keys of one kind of table.
 pub(crate) struct Keys {
-    /// They work.
     pub(crate) built: &'static [&'static str],
-    /// They are refused by name.
-    pub(crate) later: &'static [&'static str],
 }
 
 pub(crate) const TOP: &Keys = &Keys {
@@ -32,10 +29,9 @@ pub(crate) const TOP: &Keys = &Keys {
         "connector",
         "fault",
     ],
-    later: &["report"],
 };
-pub(crate) const EXPECT: &Keys = &Keys { built: &["that", "on"], later: &[] };
-pub(crate) const RUN: &Keys = &Keys { built: &["duration", "settle", "seeds", "network"], later: &[] };
+pub(crate) const EXPECT: &Keys = &Keys { built: &["that", "on"] };
+pub(crate) const RUN: &Keys = &Keys { built: &["duration", "settle", "seeds", "network"] };
 pub(crate) const CLUSTER: &Keys = &Keys {
     built: &[
         "brokers",
@@ -52,7 +48,6 @@ pub(crate) const CLUSTER: &Keys = &Keys {
         "properties",
         "config",
     ],
-    later: &["network"],
 };
 /// The keys of `[cluster]`, but for the protocol, which all sites share.
 pub(crate) const SITE: &Keys = &Keys {
@@ -70,15 +65,12 @@ pub(crate) const SITE: &Keys = &Keys {
         "properties",
         "config",
     ],
-    later: &[],
 };
-pub(crate) const WAN: &Keys = &Keys { built: &["latency", "bandwidth", "loss"], later: &[] };
-pub(crate) const MIRROR: &Keys = &Keys { built: &["from", "to", "site", "config"], later: &[] };
-pub(crate) const DISK: &Keys =
-    &Keys { built: &["fsync", "on-power-loss", "dirty-limit"], later: &["writeback"] };
+pub(crate) const WAN: &Keys = &Keys { built: &["latency", "bandwidth", "loss"] };
+pub(crate) const MIRROR: &Keys = &Keys { built: &["from", "to", "site", "config"] };
+pub(crate) const DISK: &Keys = &Keys { built: &["fsync", "on-power-loss", "dirty-limit"] };
 pub(crate) const TOPIC: &Keys = &Keys {
     built: &["partitions", "replication", "replicas", "site", "properties-file", "properties", "config"],
-    later: &[],
 };
 pub(crate) const PRODUCER: &Keys = &Keys {
     built: &[
@@ -99,14 +91,13 @@ pub(crate) const PRODUCER: &Keys = &Keys {
         "properties",
         "config",
     ],
-    later: &[],
 };
 /// `transaction = { ... }` of a producer.
-pub(crate) const TRANSACTION: &Keys = &Keys { built: &["records", "abort", "wait", "same-id"], later: &[] };
+pub(crate) const TRANSACTION: &Keys = &Keys { built: &["records", "abort", "wait", "same-id"] };
 /// An entry of `rate = [...]` of a producer.
-pub(crate) const STEP: &Keys = &Keys { built: &["from", "rate", "ramp"], later: &[] };
+pub(crate) const STEP: &Keys = &Keys { built: &["from", "rate", "ramp"] };
 /// `keys = { ... }` of a producer.
-pub(crate) const KEYS: &Keys = &Keys { built: &["distinct", "skew"], later: &[] };
+pub(crate) const KEYS: &Keys = &Keys { built: &["distinct", "skew"] };
 pub(crate) const CONSUMER: &Keys = &Keys {
     built: &[
         "topics",
@@ -122,13 +113,11 @@ pub(crate) const CONSUMER: &Keys = &Keys {
         "properties",
         "config",
     ],
-    later: &[],
 };
 /// `to = { ... }` of a consumer group.
-pub(crate) const TO: &Keys =
-    &Keys { built: &["topic", "properties-file", "properties", "config"], later: &[] };
+pub(crate) const TO: &Keys = &Keys { built: &["topic", "properties-file", "properties", "config"] };
 /// `time = { ... }` of a producer.
-pub(crate) const TIME: &Keys = &Keys { built: &["out-of-order", "by"], later: &[] };
+pub(crate) const TIME: &Keys = &Keys { built: &["out-of-order", "by"] };
 pub(crate) const STREAM: &Keys = &Keys {
     built: &[
         "from",
@@ -141,39 +130,33 @@ pub(crate) const STREAM: &Keys = &Keys {
         "properties",
         "config",
     ],
-    later: &[],
 };
 /// The kinds of entries of `steps`. The first key of each names it.
 pub(crate) const STREAM_STEPS: &[Keys] = &[
-    Keys { built: &["filter"], later: &[] },
-    Keys { built: &["flat-map"], later: &[] },
-    Keys { built: &["rekey"], later: &[] },
-    Keys { built: &["join", "kind", "within", "grace", "table"], later: &[] },
-    Keys { built: &["window", "size", "advance", "gap", "grace"], later: &[] },
-    Keys { built: &["aggregate", "store", "emit"], later: &[] },
-    Keys { built: &["to"], later: &[] },
+    Keys { built: &["filter"] },
+    Keys { built: &["flat-map"] },
+    Keys { built: &["rekey"] },
+    Keys { built: &["join", "kind", "within", "grace", "table"] },
+    Keys { built: &["window", "size", "advance", "gap", "grace"] },
+    Keys { built: &["aggregate", "store", "emit"] },
+    Keys { built: &["to"] },
 ];
 pub(crate) const DATABASE: &Keys =
-    &Keys { built: &["tables", "rate", "rows", "mix", "rollback", "long", "rack", "site"], later: &[] };
+    &Keys { built: &["tables", "rate", "rows", "mix", "rollback", "long", "rack", "site"] };
 /// `mix = { ... }` of a database.
-pub(crate) const MIX: &Keys = &Keys { built: &["insert", "update", "delete", "key-change"], later: &[] };
+pub(crate) const MIX: &Keys = &Keys { built: &["insert", "update", "delete", "key-change"] };
 /// `long = { ... }` of a database.
-pub(crate) const LONG: &Keys = &Keys { built: &["share", "for"], later: &[] };
+pub(crate) const LONG: &Keys = &Keys { built: &["share", "for"] };
 pub(crate) const CONNECTOR: &Keys = &Keys {
     built: &["class", "database", "workers", "rack", "site", "properties-file", "properties", "config"],
-    later: &[],
 };
 /// Of the keys of a consumer, those that only a group has.
 pub(crate) const GROUP: &[&str] = &["work", "commit", "group", "to"];
-pub(crate) const FAULT: &Keys = &Keys {
-    built: &joined::<{ FAULT_ITSELF.len() + ACTION_KEYS.len() }>(FAULT_ITSELF),
-    later: &["max-affected"],
-};
+pub(crate) const FAULT: &Keys =
+    &Keys { built: &joined::<{ FAULT_ITSELF.len() + ACTION_KEYS.len() }>(FAULT_ITSELF) };
 /// An entry of `pick`.
-pub(crate) const STRIKE: &Keys = &Keys {
-    built: &joined::<{ STRIKE_ITSELF.len() + ACTION_KEYS.len() }>(STRIKE_ITSELF),
-    later: &["max-affected"],
-};
+pub(crate) const STRIKE: &Keys =
+    &Keys { built: &joined::<{ STRIKE_ITSELF.len() + ACTION_KEYS.len() }>(STRIKE_ITSELF) };
 
 /// The keys of a fault that have a meaning whatever its action is.
 const FAULT_ITSELF: &[&str] = &[
@@ -203,17 +186,6 @@ const fn joined<const COUNT: usize>(itself: &[&'static str]) -> [&'static str; C
     }
     names
 }
-
-/// Actions of faults that the format defines for later.
-pub(crate) const ACTIONS_LATER: &[&str] = &[
-    "stop-clean",
-    "isolate",
-    "drop-link",
-    "reorder-link",
-    "duplicate-link",
-    "disk-lost-write",
-    "set-config",
-];
 
 /// Where a key that is unknown here would be right.
 pub(crate) fn elsewhere(key: &str) -> Option<String> {

@@ -8,10 +8,6 @@ use crate::target::{Target, TargetExpr};
 use crate::tree::{Node, shorten};
 use crate::{codes, schema};
 
-fn built() -> impl Iterator<Item = &'static str> + Clone {
-    TABLE.iter().map(|row| row.name)
-}
-
 /// The action with its targets.
 pub(super) fn action(
     sink: &mut Sink<'_>,
@@ -22,19 +18,12 @@ pub(super) fn action(
         section.missing(sink, "action", "action = \"crash\"");
     }
     let (word, node) = section.text(sink, "action")?;
-    if schema::ACTIONS_LATER.contains(&word) {
-        let message = format!("the action `{word}` is part of the format but not implemented yet");
-        let problem = TextProblem::new(codes::NOT_BUILT, 0..0, message).label("not implemented yet");
-        sink.push(node.span, problem.help(format!("implemented: {}", list(built()))));
-        return None;
-    }
-    if !built().any(|name| name == word) {
+    let Some(row) = TABLE.iter().find(|row| row.name == word) else {
         let message = format!("`{}` is not an action", shorten(word));
         let problem = TextProblem::new(codes::UNKNOWN_WORD, 0..0, message).label("unknown action");
-        sink.push(node.span, problem.help(suggest(word, built())));
+        sink.push(node.span, problem.help(suggest(word, TABLE.iter().map(|row| row.name))));
         return None;
-    }
-    let row = TABLE.iter().find(|row| row.name == word)?;
+    };
     foreign_keys(sink, section, row);
     (row.read)(sink, section, names)
 }
