@@ -12,12 +12,14 @@ use tribunal_engine::config::Properties;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 
 use super::diagnostic::Sink;
-use super::disk_fault::{DiskFaultKind, DiskFaultPlan};
+use super::disk_fault::{DiskFaultKind, DiskFaultPlan, FileKind};
 use super::distribution::Distribution;
 use super::file_loss::{FileLoss, FileLossKind};
+use super::limits::{BITS_MAX, FACTOR_MAX, PARTITIONS_MAX, TIMES_MAX};
 use super::plan::{Alteration, Altered, Injection};
 use super::read::Section;
 use super::request_fault::{RequestFault, RequestFaultKind};
+use super::schema::{Key, TableKeys, Type};
 use super::target::{Target, TargetExpr};
 use super::units;
 use super::validate::{self, Names};
@@ -232,32 +234,99 @@ macro_rules! requests {
     };
 }
 
-/// The keys that only some actions have: the type besides text, and what it means. None may have the name of a key that every
-/// fault has.
-pub(crate) const KEYS: &[(&str, &str, &str)] = &[
-    ("target", "array", "What the fault affects: \"broker 2\", \"leader(orders/0)\", \"all-brokers\""),
-    ("side-a", "array", "One side of the network partition"),
-    ("side-b", "array", "The other side; \"rest\" is everything else"),
-    ("cut", "string", "full, or one-way: messages from side-a to side-b are blocked"),
-    ("latency", "object", "Added latency"),
-    ("files", "string", "Which files are affected: all, log, index, epoch-checkpoint or producer-snapshot"),
-    ("partition", "string", "A topic partition, such as orders/0"),
-    ("free", "string", "Free space left on the disk"),
-    ("share", "string", "Percentage of operations or requests that are affected"),
-    ("bits", "integer", "Number of bits to flip"),
-    ("replicas", "array", "The new replicas, the preferred leader first"),
-    ("factor", "integer", "Factor by which processing time grows"),
-    ("stagger", "string", "Delay between one target and the next"),
-    ("config", "object", "The Kafka settings that change"),
-    ("partitions", "integer", "The new number of partitions"),
-    ("api", "array", "The API whose requests are affected, such as Produce, or a list of them"),
-    ("error", "string", "The error code of the response, such as NOT_ENOUGH_REPLICAS"),
-    ("client", "array", "The clients whose requests are affected: \"producer shop\""),
-    ("topic", "string", "The topic whose requests are affected"),
-    ("requests", "integer", "Number of requests after which the fault ends"),
-    ("by", "string", "How much: the delay of a request, the jump of a clock, or its drift as a percentage"),
-    ("to", "string", "The site to which the clients fail over"),
-];
+/// The keys that only some actions have. None may have the name of a key that every fault has.
+pub(crate) const KEYS: &TableKeys = &TableKeys::new(
+    "fault",
+    "Keys of actions",
+    &[
+        Key::new(
+            "target",
+            Type::Names("[target](../scenario-format.md#targets), or list of them"),
+            "What the fault affects: \"broker 2\", \"leader(orders/0)\", \"all-brokers\"",
+        )
+        .otherwise("required; `all-brokers` for faults by request")
+        .note("In a fault by request, these are the brokers that get the requests."),
+        Key::new(
+            "side-a",
+            Type::Names("[target](../scenario-format.md#targets), or list of them"),
+            "One side of the network partition",
+        )
+        .otherwise("required"),
+        Key::new(
+            "side-b",
+            Type::Names("[target](../scenario-format.md#targets), or list of them"),
+            "The other side; \"rest\" is everything else",
+        )
+        .otherwise("required"),
+        Key::new(
+            "cut",
+            Type::Word(|| vec!["full", "one-way"]),
+            "full, or one-way: messages from side-a to side-b are blocked",
+        )
+        .default("\"full\""),
+        Key::new("latency", Type::Distribution, "Added latency").otherwise("required"),
+        Key::new(
+            "files",
+            Type::Word(|| FileKind::NAMED.iter().map(|(_, name, _)| *name).collect()),
+            "Which files are affected: all, log, index, epoch-checkpoint or producer-snapshot",
+        )
+        .default("\"all\""),
+        Key::new("partition", Type::TEXT, "A topic partition, such as orders/0")
+            .otherwise("all; required for `reassign` and `move-leader`"),
+        Key::new("free", Type::SIZE, "Free space left on the disk").default("\"0B\""),
+        Key::new("share", Type::PERCENTAGE, "Percentage of operations or requests that are affected")
+            .default("\"100%\""),
+        Key::new("bits", Type::Integer(1, BITS_MAX), "Number of bits to flip").default("1"),
+        Key::new("replicas", Type::Replicas, "The new replicas, the preferred leader first")
+            .otherwise("required"),
+        Key::new("factor", Type::Integer(2, FACTOR_MAX), "Factor by which processing time grows")
+            .otherwise("required"),
+        Key::new("stagger", Type::Text("duration or range"), "Delay between one target and the next")
+            .otherwise("all targets at once")
+            .note(
+                "Only actions on processes have it: see [rolling \
+                 faults](../scenario-format.md#rolling-faults).",
+            ),
+        Key::new("config", Type::Settings(None), "The Kafka settings that change")
+            .otherwise("required for `alter-config`")
+            .note("See [changes during a run](../scenario-format.md#changes-during-a-run)."),
+        Key::new("partitions", Type::Integer(1, PARTITIONS_MAX), "The new number of partitions")
+            .otherwise("required"),
+        Key::new(
+            "api",
+            Type::Names("string, or list of strings"),
+            "The API whose requests are affected, such as Produce, or a list of them",
+        )
+        .otherwise("required")
+        .note(
+            "[Faults by request](../scenario-format.md#faults-by-request) lists the APIs and their \
+                 errors.",
+        ),
+        Key::new("error", Type::TEXT, "The error code of the response, such as NOT_ENOUGH_REPLICAS")
+            .otherwise("the first that the API has"),
+        Key::new(
+            "client",
+            Type::Names("[target](../scenario-format.md#targets), or list of them"),
+            "The clients whose requests are affected: \"producer shop\"",
+        )
+        .otherwise("all"),
+        Key::new("topic", Type::TEXT, "The topic whose requests are affected").otherwise("all").note(
+            "Only clients that write or read it are affected. A refused Fetch or ListOffsets still \
+                 returns their other topics.",
+        ),
+        Key::new("requests", Type::Integer(1, TIMES_MAX), "Number of requests after which the fault ends")
+            .otherwise("no limit")
+            .note("Only this many are affected, and the fault ends when none of them is still held."),
+        Key::new(
+            "by",
+            Type::Distribution,
+            "How much: the delay of a request, the jump of a clock, or its drift as a percentage",
+        )
+        .otherwise("required")
+        .note("Only `delay` takes a range or a distribution. A jump or a drift can be negative."),
+        Key::new("to", Type::TEXT, "The site to which the clients fail over").otherwise("required"),
+    ],
+);
 
 /// Every action.
 pub const TABLE: &[Row] = &[

@@ -36,7 +36,7 @@ pub mod profile;
 mod read;
 mod render;
 pub mod request_fault;
-mod schema;
+pub mod schema;
 mod secrets;
 pub mod seeds;
 mod settings;
@@ -53,10 +53,11 @@ pub use diagnostic::{Diagnostic, Diagnostics, Severity};
 use diagnostic::{Sink, Span, TextProblem};
 pub use file::{load, parse_in};
 pub use guarantee::Guarantee;
-pub use json_schema::{json_schema, key_meanings};
+pub use json_schema::json_schema;
 pub use matrix::one_line;
 pub use plan::{Plan, Scenario};
 pub use validate::moment;
+pub use validate::tables::{key_meanings, tables};
 
 /// Largest scenario, in bytes.
 pub const FILE_MAX: usize = 256 << 10;

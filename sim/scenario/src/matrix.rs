@@ -6,7 +6,22 @@ use super::codes;
 use super::diagnostic::{Sink, Span, TextProblem, list, suggest};
 use super::limits::VARIANTS_MAX;
 use super::read::Section;
+use super::schema::{Key, TableKeys, Type};
 use super::tree::{Entry, Node, Table, shorten};
+
+/// The keys that are not axes.
+pub(crate) const MATRIX: &TableKeys = &TableKeys::new(
+    "",
+    "`[matrix]`",
+    &[
+        Key::new("set", Type::Map, "Lets one value of an axis change several keys")
+            .note("In `[matrix.set.AXIS]`, write the value, then the path of the key in this file."),
+        Key::new("skip", Type::Selections, "Combinations that are not run")
+            .note("Any key but these three is an [axis](../scenario-format.md#matrix)."),
+        Key::new("only", Type::Selections, "The only combinations that are run")
+            .otherwise("all combinations"),
+    ],
+);
 
 /// The tables a variant can change.
 pub(crate) const CHANGEABLE: &[&str] = &[
@@ -22,7 +37,6 @@ pub(crate) const CHANGEABLE: &[&str] = &[
     "connector",
     "fault",
 ];
-const RESERVED: &[&str] = &["set", "skip", "only"];
 
 /// For each axis that is named, the indexes of the values that are accepted.
 pub(crate) type Selection = Vec<(usize, Vec<usize>)>;
@@ -59,7 +73,7 @@ impl<'t> Matrix<'t> {
         let mut matrix = Matrix { combinations: vec![Vec::new()], ..Matrix::default() };
         let Some(entry) = top.table(sink, "matrix") else { return matrix };
         let Some(table) = entry.node.table() else { return matrix };
-        for entry in table.entries.iter().filter(|entry| !RESERVED.contains(&entry.key.as_str())) {
+        for entry in table.entries.iter().filter(|entry| !MATRIX.has(&entry.key)) {
             matrix.axes.extend(axis(sink, entry));
         }
         matrix.combine(sink, entry.key_span);

@@ -6,9 +6,20 @@
 use super::codes;
 use super::diagnostic::{Sink, Span, TextProblem, nearest, suggest};
 use super::distribution::Distribution;
-use super::schema::{Keys, elsewhere};
+use super::schema::{Key, TableKeys, Type};
 use super::tree::{Entry, Kind, Node, Table, shorten};
 use super::units::{self, DurationRange};
+use super::validate::tables::elsewhere;
+
+pub(crate) const DISTRIBUTION: &TableKeys = &TableKeys::new(
+    "",
+    "A distribution",
+    &[
+        Key::new("p50", Type::DURATION, "The median").required(),
+        Key::new("p99", Type::DURATION, "The 99th percentile").required(),
+        Key::new("max", Type::DURATION, "The largest value").otherwise("four times `p99`"),
+    ],
+);
 
 /// A table with its name and place.
 #[derive(Clone, Copy)]
@@ -62,16 +73,16 @@ impl<'t> Section<'t> {
     }
 
     /// Notes keys that the format does not have here.
-    pub(crate) fn check_keys(&self, sink: &mut Sink<'_>, keys: &Keys) {
+    pub(crate) fn check_keys(&self, sink: &mut Sink<'_>, keys: &TableKeys) {
         for entry in &self.table.entries {
             let key = entry.key.as_str();
             let path = self.path_of(key);
-            if keys.built.contains(&key) {
+            if keys.has(key) {
                 continue;
             }
             let problem = TextProblem::new(codes::UNKNOWN_KEY, 0..0, format!("unknown key `{path}`"));
-            let near = nearest(key, keys.built.iter().copied());
-            let near = near.or_else(|| keys.built.iter().copied().find(|built| is_akin(built, key)));
+            let near = nearest(key, keys.names());
+            let near = near.or_else(|| keys.names().find(|name| is_akin(name, key)));
             let problem = match (near, elsewhere(key)) {
                 (Some(near), _) => problem.label("unknown key").help(format!("did you mean `{near}`?")),
                 (None, Some(place)) => problem.label("does not belong here").help(place),
@@ -82,7 +93,7 @@ impl<'t> Section<'t> {
                 }
                 (None, None) => problem
                     .label("unknown key")
-                    .help(suggest(key, keys.built.iter().copied()).replace("possible", "keys here")),
+                    .help(suggest(key, keys.names()).replace("possible", "keys here")),
             };
             sink.push(entry.key_span, problem);
         }
@@ -189,14 +200,10 @@ impl<'t> Section<'t> {
         }
     }
 
-    /// One of a fixed list of words.
-    pub(crate) fn word(
-        &self,
-        sink: &mut Sink<'_>,
-        key: &str,
-        words: &[&'static str],
-    ) -> Option<&'static str> {
+    /// One of the words that `keys` declares for it.
+    pub(crate) fn word(&self, sink: &mut Sink<'_>, key: &str, keys: &TableKeys) -> Option<&'static str> {
         let (text, node) = self.text(sink, key)?;
+        let words = keys.words(key);
         let found = words.iter().find(|word| **word == text).copied();
         if found.is_none() {
             let message = format!("`{}` cannot be `{}`", self.path_of(key), shorten(text));
@@ -281,7 +288,7 @@ impl<'t> Section<'t> {
         }
         let path = self.path_of(key);
         let shape = Section { path: &path, table, head: entry.key_span };
-        shape.check_keys(sink, &Keys { built: &["p50", "p99", "max"] });
+        shape.check_keys(sink, DISTRIBUTION);
         let [p50, p99, max] = ["p50", "p99", "max"].map(|key| shape.duration(sink, key));
         if shape.entry("p50").is_none() || shape.entry("p99").is_none() {
             shape.missing(sink, "p50 and p99", "{ p50 = \"2ms\", p99 = \"15ms\", max = \"80ms\" }");

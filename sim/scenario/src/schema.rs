@@ -1,240 +1,178 @@
-//! The keys of every table.
+//! How a table declares its keys.
+//!
+//! Each declaration stands beside the table's reader. The check for unknown keys, the JSON schema, `tribunal explain` and
+//! `docs/reference/scenario-keys.md` derive from it.
 
-use super::action::KEYS as KEYS_OF_ACTIONS;
+use tribunal_engine::config::Scope;
 
-/// Keys of one kind of table.
-pub(crate) struct Keys {
-    pub(crate) built: &'static [&'static str],
+/// The keys of one kind of table, in the order in which diagnostics list them.
+#[derive(Clone, Copy, Debug)]
+pub struct TableKeys {
+    /// What `tribunal explain` calls the table; empty if it leaves the table out.
+    pub(crate) name: &'static str,
+    /// Its heading in the reference.
+    pub heading: &'static str,
+    /// The keys that are listed under that heading.
+    pub own: &'static [Key],
+    more: &'static [Key],
+    except: Option<&'static str>,
 }
 
-pub(crate) const TOP: &Keys = &Keys {
-    built: &[
-        "format",
-        "name",
-        "hypothesis",
-        "tags",
-        "include",
-        "expect",
-        "run",
-        "matrix",
-        "cluster",
-        "site",
-        "wan",
-        "mirror",
-        "topic",
-        "producer",
-        "consumer",
-        "stream",
-        "database",
-        "connector",
-        "fault",
-    ],
-};
-pub(crate) const EXPECT: &Keys = &Keys { built: &["that", "on"] };
-pub(crate) const RUN: &Keys = &Keys { built: &["duration", "settle", "seeds", "network"] };
-pub(crate) const CLUSTER: &Keys = &Keys {
-    built: &[
-        "brokers",
-        "controllers",
-        "mode",
-        "profile",
-        "latency",
-        "racks",
-        "controller-racks",
-        "latency-between-racks",
-        "protocol",
-        "disk",
-        "properties-file",
-        "properties",
-        "config",
-    ],
-};
-/// The keys of `[cluster]`, but for the protocol, which all sites share.
-pub(crate) const SITE: &Keys = &Keys {
-    built: &[
-        "brokers",
-        "controllers",
-        "mode",
-        "profile",
-        "latency",
-        "racks",
-        "controller-racks",
-        "latency-between-racks",
-        "disk",
-        "properties-file",
-        "properties",
-        "config",
-    ],
-};
-pub(crate) const WAN: &Keys = &Keys { built: &["latency", "bandwidth", "loss"] };
-pub(crate) const MIRROR: &Keys = &Keys { built: &["from", "to", "site", "config"] };
-pub(crate) const DISK: &Keys = &Keys { built: &["fsync", "on-power-loss", "dirty-limit"] };
-pub(crate) const TOPIC: &Keys = &Keys {
-    built: &["partitions", "replication", "replicas", "site", "properties-file", "properties", "config"],
-};
-pub(crate) const PRODUCER: &Keys = &Keys {
-    built: &[
-        "topic",
-        "count",
-        "rate",
-        "keys",
-        "value-size",
-        "compresses-to",
-        "tombstones",
-        "headers",
-        "time",
-        "transaction",
-        "quota",
-        "rack",
-        "site",
-        "properties-file",
-        "properties",
-        "config",
-    ],
-};
-/// `transaction = { ... }` of a producer.
-pub(crate) const TRANSACTION: &Keys = &Keys { built: &["records", "abort", "wait", "same-id"] };
-/// An entry of `rate = [...]` of a producer.
-pub(crate) const STEP: &Keys = &Keys { built: &["from", "rate", "ramp"] };
-/// `keys = { ... }` of a producer.
-pub(crate) const KEYS: &Keys = &Keys { built: &["distinct", "skew"] };
-pub(crate) const CONSUMER: &Keys = &Keys {
-    built: &[
-        "topics",
-        "members",
-        "work",
-        "commit",
-        "group",
-        "to",
-        "quota",
-        "rack",
-        "site",
-        "properties-file",
-        "properties",
-        "config",
-    ],
-};
-/// `to = { ... }` of a consumer group.
-pub(crate) const TO: &Keys = &Keys { built: &["topic", "properties-file", "properties", "config"] };
-/// `time = { ... }` of a producer.
-pub(crate) const TIME: &Keys = &Keys { built: &["out-of-order", "by"] };
-pub(crate) const STREAM: &Keys = &Keys {
-    built: &[
-        "from",
-        "steps",
-        "instances",
-        "guarantee",
-        "rack",
-        "site",
-        "properties-file",
-        "properties",
-        "config",
-    ],
-};
-/// The kinds of entries of `steps`. The first key of each names it.
-pub(crate) const STREAM_STEPS: &[Keys] = &[
-    Keys { built: &["filter"] },
-    Keys { built: &["flat-map"] },
-    Keys { built: &["rekey"] },
-    Keys { built: &["join", "kind", "within", "grace", "table"] },
-    Keys { built: &["window", "size", "advance", "gap", "grace"] },
-    Keys { built: &["aggregate", "store", "emit"] },
-    Keys { built: &["to"] },
-];
-pub(crate) const DATABASE: &Keys =
-    &Keys { built: &["tables", "rate", "rows", "mix", "rollback", "long", "rack", "site"] };
-/// `mix = { ... }` of a database.
-pub(crate) const MIX: &Keys = &Keys { built: &["insert", "update", "delete", "key-change"] };
-/// `long = { ... }` of a database.
-pub(crate) const LONG: &Keys = &Keys { built: &["share", "for"] };
-pub(crate) const CONNECTOR: &Keys = &Keys {
-    built: &["class", "database", "workers", "rack", "site", "properties-file", "properties", "config"],
-};
-/// Of the keys of a consumer, those that only a group has.
-pub(crate) const GROUP: &[&str] = &["work", "commit", "group", "to"];
-pub(crate) const FAULT: &Keys =
-    &Keys { built: &joined::<{ FAULT_ITSELF.len() + ACTION_KEYS.len() }>(FAULT_ITSELF) };
-/// An entry of `pick`.
-pub(crate) const STRIKE: &Keys =
-    &Keys { built: &joined::<{ STRIKE_ITSELF.len() + ACTION_KEYS.len() }>(STRIKE_ITSELF) };
-
-/// The keys of a fault that have a meaning whatever its action is.
-const FAULT_ITSELF: &[&str] = &[
-    "at", "when", "after", "every", "from", "until", "times", "chance", "pick", "action", "for", "optional",
-];
-/// The keys of an entry of `pick` that have a meaning whatever its action is.
-pub(crate) const STRIKE_ITSELF: &[&str] = &["weight", "action", "for"];
-
-/// The keys that only some actions have; which, says the table of actions.
-pub(crate) const ACTION_KEYS: &[&str] = &{
-    let mut names = [""; KEYS_OF_ACTIONS.len()];
-    let mut index = 0;
-    while index < names.len() {
-        names[index] = KEYS_OF_ACTIONS[index].0;
-        index += 1;
+impl TableKeys {
+    pub(crate) const fn new(name: &'static str, heading: &'static str, own: &'static [Key]) -> TableKeys {
+        TableKeys { name, heading, own, more: &[], except: None }
     }
-    names
-};
 
-/// `itself`, then [`ACTION_KEYS`].
-const fn joined<const COUNT: usize>(itself: &[&'static str]) -> [&'static str; COUNT] {
-    let mut names = [""; COUNT];
-    let mut index = 0;
-    while index < COUNT {
-        names[index] = if index < itself.len() { itself[index] } else { ACTION_KEYS[index - itself.len()] };
-        index += 1;
+    /// These keys, and then those of `more`.
+    pub(crate) const fn and(self, more: &TableKeys) -> TableKeys {
+        TableKeys { more: more.own, ..self }
     }
-    names
-}
 
-/// Where a key that is unknown here would be right.
-pub(crate) fn elsewhere(key: &str) -> Option<String> {
-    let tables: &[(&str, &Keys)] = &[
-        ("at the top of the file, before the first table", TOP),
-        ("in [run]", RUN),
-        ("in [cluster]", CLUSTER),
-        ("in [cluster.disk]", DISK),
-        ("in [topic.NAME]", TOPIC),
-        ("in [producer.NAME]", PRODUCER),
-        ("in [consumer.NAME]", CONSUMER),
-        ("in `transaction = { ... }` of a producer", TRANSACTION),
-        ("in [fault.NAME]", FAULT),
-        ("in an entry of `pick` of a fault", STRIKE),
-        ("in [stream.NAME]", STREAM),
-        ("in [database.NAME]", DATABASE),
-        ("in [connector.NAME]", CONNECTOR),
-        ("in [wan]", WAN),
-        ("in `time = { ... }` of a producer", TIME),
-        ("in a step of a producer's rate: rate = [{ from = \"0s\", rate = \"50/s\", ramp = \"30s\" }]", STEP),
-    ];
-    if let Some((place, _)) = tables.iter().find(|(_, keys)| keys.built.contains(&key)) {
-        return Some(format!("`{key}` belongs {place}"));
+    /// These keys but one.
+    pub(crate) const fn except(self, name: &'static str) -> TableKeys {
+        TableKeys { except: Some(name), ..self }
     }
-    let setting = tribunal_engine::config::KEYS
-        .iter()
-        .any(|setting| setting.name == key || first_part(setting.name) == key);
-    setting.then(|| "Kafka settings go in `config = { ... }`, with their names in quotes".to_owned())
-}
 
-/// What TOML makes of an unquoted dotted name: its first part.
-fn first_part(name: &str) -> &str {
-    name.split('.').next().unwrap_or(name)
-}
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &'static Key> + Clone {
+        self.own.iter().chain(self.more).filter(|key| Some(key.name) != self.except)
+    }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::action::TABLE;
+    pub(crate) fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
+        self.iter().map(|key| key.name)
+    }
 
-    #[test]
-    fn every_action_has_keys_and_every_key_belongs_to_an_action() {
-        for row in TABLE {
-            assert!(!row.keys.is_empty(), "{}", row.name);
-            assert!(row.keys.iter().all(|key| ACTION_KEYS.contains(key)), "{}", row.name);
-        }
-        for key in ACTION_KEYS {
-            assert!(TABLE.iter().any(|row| row.keys.contains(key)), "{key}");
-            assert!(!FAULT_ITSELF.contains(key) && !STRIKE_ITSELF.contains(key), "every fault has `{key}`");
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.names().any(|known| known == name)
+    }
+
+    /// The names of the keys that the table must have.
+    pub(crate) fn required(&self) -> impl Iterator<Item = &'static str> {
+        self.iter().filter(|key| key.if_absent == IfAbsent::Error).map(|key| key.name)
+    }
+
+    /// The values of a key that takes one of some words.
+    pub(crate) fn words(&self, name: &str) -> Vec<&'static str> {
+        match self.iter().find(|key| key.name == name).map(|key| key.takes) {
+            Some(Type::Word(words)) => words(),
+            _ => unreachable!("`{name}` is not declared with words"),
         }
     }
+}
+
+/// One key of a table.
+#[derive(Clone, Copy, Debug)]
+pub struct Key {
+    /// Its name in scenario files.
+    pub name: &'static str,
+    /// The type of its value.
+    pub takes: Type,
+    /// What applies if a table does not have it.
+    pub if_absent: IfAbsent,
+    /// What it means, in plain text without a final period.
+    pub meaning: &'static str,
+    /// Further sentences in Markdown, which only the reference shows. Links are relative to that page.
+    pub note: &'static str,
+    /// Whether it means the same in several tables, and is explained once for all.
+    pub(crate) is_shared: bool,
+}
+
+impl Key {
+    /// A key that is optional and has no default.
+    pub(crate) const fn new(name: &'static str, takes: Type, meaning: &'static str) -> Key {
+        Key { name, takes, if_absent: IfAbsent::Described("none"), meaning, note: "", is_shared: false }
+    }
+
+    pub(crate) const fn required(self) -> Key {
+        Key { if_absent: IfAbsent::Error, ..self }
+    }
+
+    pub(crate) const fn default(self, toml: &'static str) -> Key {
+        Key { if_absent: IfAbsent::Value(toml), ..self }
+    }
+
+    pub(crate) const fn otherwise(self, description: &'static str) -> Key {
+        Key { if_absent: IfAbsent::Described(description), ..self }
+    }
+
+    pub(crate) const fn note(self, note: &'static str) -> Key {
+        Key { note, ..self }
+    }
+
+    pub(crate) const fn shared(self) -> Key {
+        Key { is_shared: true, ..self }
+    }
+}
+
+/// What applies if a key is left out.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum IfAbsent {
+    /// The key is required.
+    Error,
+    /// This value, in TOML. A test shows that writing it gives the same plan.
+    Value(&'static str),
+    /// Something that no single value stands for, in Markdown.
+    Described(&'static str),
+}
+
+/// What a key takes.
+#[derive(Clone, Copy, Debug)]
+pub enum Type {
+    /// The version of the format.
+    Format,
+    /// `true` or `false`.
+    Boolean,
+    /// A whole number from the first to the second.
+    Integer(i64, i64),
+    /// A string, with what the reference calls its form.
+    Text(&'static str),
+    /// One of these words.
+    Word(fn() -> Vec<&'static str>),
+    /// A list of strings.
+    Texts,
+    /// A string or a list of strings, with what the reference calls them.
+    Names(&'static str),
+    /// A duration, a range of durations, or their percentiles.
+    Distribution,
+    /// A number, a range or a list of seeds.
+    Seeds,
+    /// A number or a range of records.
+    Records,
+    /// A number or a range of rows.
+    Rows,
+    /// A list of broker ids, or of such lists.
+    Replicas,
+    /// A table whose keys the scenario chooses.
+    Map,
+    /// A list of tables that name axes and their values.
+    Selections,
+    /// The names and values of headers.
+    Headers,
+    /// Kafka settings, with their scope if they all have the same.
+    Settings(Option<Scope>),
+    /// A table.
+    Table(&'static TableKeys),
+    /// Tables with names: `[topic.NAME]`.
+    Named(&'static TableKeys),
+    /// A table that can also have tables like it, for pairs of sites.
+    Wan(&'static TableKeys),
+    /// A number of record keys, or a table.
+    CountOrTable(&'static TableKeys),
+    /// A string, or a table.
+    TextOrTable(&'static TableKeys),
+    /// A list of tables.
+    List(&'static TableKeys),
+    /// A list of the actions that a fault picks from.
+    Picks(&'static TableKeys),
+    /// A rate, or a list of steps.
+    RateOrSteps(&'static TableKeys),
+    /// A list of tables, each of one of these kinds.
+    StreamSteps(&'static [&'static TableKeys]),
+}
+
+impl Type {
+    pub(crate) const TEXT: Type = Type::Text("string");
+    pub(crate) const DURATION: Type = Type::Text("duration");
+    pub(crate) const SIZE: Type = Type::Text("size");
+    pub(crate) const PERCENTAGE: Type = Type::Text("percentage");
+    pub(crate) const BYTE_RATE: Type = Type::Text("rate in bytes");
 }

@@ -29,7 +29,23 @@ use super::codes;
 use super::diagnostic::{Sink, Span, TextProblem, nearest};
 use super::plan::{Origin, Setting};
 use super::read::Section;
+use super::schema::{self, Type};
 use super::tree::{Entry, Kind, Node, Table, shorten};
+
+pub(crate) const PROPERTIES_FILE: schema::Key =
+    schema::Key::new("properties-file", Type::TEXT, "Path of a Kafka properties file, relative to this file")
+        .shared();
+pub(crate) const PROPERTIES: schema::Key =
+    schema::Key::new("properties", Type::TEXT, "Contents of a properties file, inline")
+        .note("It overrides `properties-file`.")
+        .shared();
+
+/// The key `config`, with the settings of `scope` if they are all of one.
+pub(crate) const fn config_key(scope: Option<Scope>) -> schema::Key {
+    schema::Key::new("config", Type::Settings(scope), "Kafka settings, with their names in quotes")
+        .note("They override `properties` and `properties-file`.")
+        .shared()
+}
 
 /// Settings of the engine that decide nothing in a simulation, where nobody has an address.
 const NOT_SIMULATED: [&str; 3] =

@@ -1,12 +1,12 @@
 //! What a fault does and to whom: `action` and the keys of that action.
 
 use super::refer::Names;
-use crate::action::{Action, Cut, Row, TABLE};
+use crate::action::{Action, Cut, KEYS, Row, TABLE};
+use crate::codes;
 use crate::diagnostic::{Sink, TextProblem, list, suggest};
 use crate::read::Section;
 use crate::target::{Target, TargetExpr};
 use crate::tree::{Node, shorten};
-use crate::{codes, schema};
 
 /// The action with its targets.
 pub(super) fn action(
@@ -30,12 +30,12 @@ pub(super) fn action(
 
 /// Notes keys of other actions.
 fn foreign_keys(sink: &mut Sink<'_>, section: &Section<'_>, row: &Row) {
-    for key in schema::ACTION_KEYS {
-        let Some(entry) = section.entry(key).filter(|_| !row.keys.contains(key)) else { continue };
+    for key in KEYS.names() {
+        let Some(entry) = section.entry(key).filter(|_| !row.keys.contains(&key)) else { continue };
         let message = format!("`{key}` does not apply to the action `{}`", row.name);
         let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("not a key of this action");
         let actions: Vec<&str> =
-            TABLE.iter().filter(|row| row.keys.contains(key)).map(|row| row.name).collect();
+            TABLE.iter().filter(|row| row.keys.contains(&key)).map(|row| row.name).collect();
         let belongs = match actions.as_slice() {
             [only] => format!("it belongs to the action `{only}`"),
             many => format!("it belongs to the actions {}", list(many.iter().copied())),
@@ -138,7 +138,7 @@ pub(crate) fn partition(
     let side_a = targets(sink, section, names, "side-a");
     let side_b = targets(sink, section, names, "side-b");
     let cut = match section.entry("cut") {
-        Some(_) => section.word(sink, "cut", &["full", "one-way"]),
+        Some(_) => section.word(sink, "cut", KEYS),
         None => Some("full"),
     };
     let (side_a, side_b) = (side_a?, side_b?);

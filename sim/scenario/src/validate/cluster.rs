@@ -9,9 +9,103 @@ use crate::limits::{BROKERS_MAX, CONTROLLERS_MAX};
 use crate::plan::{ClusterPlan, Mode, OnPowerLoss, Setting};
 use crate::profile::{DiskModel, NetworkModel, PROFILES, Profile};
 use crate::read::Section;
-use crate::settings::Given;
+use crate::schema::{Key, TableKeys, Type};
+use crate::settings::{Given, PROPERTIES, PROPERTIES_FILE, config_key};
 use crate::tree::{Kind, Table};
-use crate::{codes, schema, units};
+use crate::{codes, units};
+
+pub(super) const CLUSTER: &TableKeys = &TableKeys::new(
+    "cluster",
+    "`[cluster]`",
+    &[
+        Key::new("brokers", Type::Integer(1, BROKERS_MAX), "Number of brokers")
+            .default("3")
+            .note("Their ids start at 1."),
+        Key::new("controllers", Type::Integer(1, CONTROLLERS_MAX), "Number of controllers: 1, 3 or 5")
+            .default("3")
+            .note("In combined mode with fewer than 3 brokers, the default is 1."),
+        Key::new(
+            "mode",
+            Type::Word(|| Mode::NAMED.iter().map(|(name, _)| *name).collect()),
+            "dedicated, or combined: controllers run in broker processes",
+        )
+        .default("\"dedicated\"")
+        .note(
+            "Those are the first brokers. Dedicated controllers have their own machines, with ids \
+                 from 100.",
+        ),
+        Key::new(
+            "profile",
+            Type::Word(|| PROFILES.iter().map(|profile| profile.name).collect()),
+            "Hardware profile: network, disk and CPU speeds",
+        )
+        .default("\"lan\"")
+        .note(
+            "`lan` is one rack, `cloud-3az` three zones of a cloud region, and `laptop` one \
+                 computer.",
+        ),
+        Key::new("latency", Type::Distribution, "One-way network latency of each message: \"0.3ms..1.5ms\"")
+            .otherwise("from the profile")
+            .note("With racks, it applies within a rack."),
+        Key::new(
+            "racks",
+            Type::Names("list of strings"),
+            "Racks or zones, in which the brokers are placed in turn: [\"a\", \"b\", \"c\"]",
+        )
+        .note("This is the `broker.rack` of each broker. See [racks](../scenario-format.md#racks)."),
+        Key::new(
+            "controller-racks",
+            Type::Names("list of strings"),
+            "Racks in which dedicated controllers are placed in turn",
+        )
+        .otherwise("each rack of `racks` once")
+        .note("These may be racks without brokers."),
+        Key::new(
+            "latency-between-racks",
+            Type::Distribution,
+            "One-way latency between racks; `latency` then applies within a rack",
+        )
+        .otherwise("`\"0.3ms..1.5ms\"`, or `latency` if that is higher"),
+        Key::new(
+            "protocol",
+            Type::Word(|| ProtocolVariant::NAMED.iter().map(|(name, ..)| *name).collect()),
+            "safe, or the name of an injected bug",
+        )
+        .default("\"safe\"")
+        .note(
+            "[Four other values](../scenario-format.md#protocols) are not bugs. If a client of \
+                 librdkafka writes in transactions, the default is `transactions-without-epochs`.",
+        ),
+        Key::new("disk", Type::Table(DISK), "[cluster.disk]"),
+        PROPERTIES_FILE,
+        PROPERTIES,
+        config_key(Some(Scope::Broker)),
+    ],
+);
+
+/// All sites share the protocol.
+pub(super) const OF_SITE: &TableKeys = &CLUSTER.except("protocol");
+
+pub(super) const DISK: &TableKeys = &TableKeys::new(
+    "disk",
+    "`[cluster.disk]`",
+    &[
+        Key::new("fsync", Type::Distribution, "How long a flush takes").otherwise("from the profile"),
+        Key::new(
+            "on-power-loss",
+            Type::Word(|| OnPowerLoss::NAMED.iter().map(|(name, _)| *name).collect()),
+            "Which unflushed data is lost on power loss",
+        )
+        .default("\"unsynced-suffix\"")
+        .note("[Disks](../scenario-format.md#disks) explains each value."),
+        Key::new(
+            "dirty-limit",
+            Type::SIZE,
+            "Unwritten bytes in the page cache above which writes wait for the disk: \"1GiB\"",
+        )
+        .default("\"1GiB\""),
+    ],
+);
 
 const BROKERS_DEFAULT: i64 = 3;
 
@@ -35,7 +129,7 @@ pub(super) fn cluster(
     let table = entry.and_then(|entry| entry.node.table()).unwrap_or(&empty);
     let head = entry.map_or(Span::default(), |entry| entry.key_span);
     let section = Section { path: "cluster", table, head };
-    section.check_keys(sink, schema::CLUSTER);
+    section.check_keys(sink, CLUSTER);
     let brokers = match section.entry("brokers") {
         Some(_) => section.integer(sink, "brokers", 1, BROKERS_MAX),
         None => Some(BROKERS_DEFAULT),
@@ -86,8 +180,7 @@ pub(super) fn cluster(
 }
 
 fn mode(sink: &mut Sink<'_>, section: &Section<'_>) -> Mode {
-    let names: Vec<&'static str> = Mode::NAMED.iter().map(|(name, _)| *name).collect();
-    let name = section.word(sink, "mode", &names);
+    let name = section.word(sink, "mode", CLUSTER);
     Mode::NAMED.iter().find(|(known, _)| Some(*known) == name).map(|(_, mode)| *mode).unwrap_or_default()
 }
 
@@ -121,13 +214,11 @@ fn controllers(sink: &mut Sink<'_>, section: &Section<'_>, mode: Mode, brokers: 
 }
 
 fn profile(sink: &mut Sink<'_>, section: &Section<'_>) -> &'static Profile {
-    let names: Vec<&'static str> = PROFILES.iter().map(|profile| profile.name).collect();
-    section.word(sink, "profile", &names).and_then(Profile::named).unwrap_or_else(Profile::default_profile)
+    section.word(sink, "profile", CLUSTER).and_then(Profile::named).unwrap_or_else(Profile::default_profile)
 }
 
 fn protocol(sink: &mut Sink<'_>, section: &Section<'_>) -> Protocol {
-    let names: Vec<&'static str> = ProtocolVariant::NAMED.iter().map(|(name, ..)| *name).collect();
-    let name = section.word(sink, "protocol", &names);
+    let name = section.word(sink, "protocol", CLUSTER);
     let (name, variant, _) = ProtocolVariant::NAMED
         .iter()
         .find(|(known, ..)| Some(*known) == name)
@@ -143,9 +234,8 @@ fn disk(
     let Some(entry) = cluster.table(sink, "disk") else { return (None, on_power_loss, DIRTY_LIMIT_DEFAULT) };
     let Kind::Table(table) = &entry.node.kind else { return (None, on_power_loss, DIRTY_LIMIT_DEFAULT) };
     let section = Section { path: "cluster.disk", table, head: entry.key_span };
-    section.check_keys(sink, schema::DISK);
-    let names: Vec<&'static str> = OnPowerLoss::NAMED.iter().map(|(name, _)| *name).collect();
-    let name = section.word(sink, "on-power-loss", &names);
+    section.check_keys(sink, DISK);
+    let name = section.word(sink, "on-power-loss", DISK);
     if let Some((_, named)) = OnPowerLoss::NAMED.iter().find(|(known, _)| Some(*known) == name) {
         on_power_loss = *named;
     }

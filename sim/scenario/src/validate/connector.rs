@@ -10,15 +10,39 @@ use tribunal_engine::id::TopicName;
 use tribunal_settings::connect::{OF_CONNECTOR, OF_WORKER};
 
 use super::Marks;
+use super::sites::SITE;
 use super::stream::internal_topic;
 use crate::action::Action;
+use crate::codes;
 use crate::diagnostic::{Sink, Span, TextProblem, suggest};
 use crate::limits::PARTITIONS_MAX;
 use crate::plan::{ClusterPlan, ConnectorPlan, Origin, Plan, Setting, TopicPlan};
 use crate::read::Section;
-use crate::settings::{GivenToConnector, origin};
+use crate::schema::{Key, TableKeys, Type};
+use crate::settings::{GivenToConnector, PROPERTIES, PROPERTIES_FILE, config_key, origin};
 use crate::tree::shorten;
-use crate::{codes, schema};
+
+pub(super) const CONNECTOR: &TableKeys = &TableKeys::new(
+    "connector",
+    "`[connector.NAME]`",
+    &[
+        Key::new("class", Type::Word(|| vec!["postgres-source"]), "postgres-source")
+            .required()
+            .note("No other class is supported."),
+        Key::new("database", Type::TEXT, "The [database.NAME] that it captures")
+            .required()
+            .note("Each database has exactly one connector."),
+        Key::new("workers", Type::Integer(1, 1), "Number of workers; only 1 is supported").default("1"),
+        Key::new("rack", Type::Names("string"), "The rack of its worker"),
+        SITE,
+        PROPERTIES_FILE,
+        PROPERTIES,
+        config_key(None).note(
+            "These are the settings [of the worker](../connect.md#worker-settings) and [of the \
+                 connector](../connect.md#settings-of-capture), together.",
+        ),
+    ],
+);
 
 /// Each `[database.NAME]`, with its workload unless that has an error.
 pub(super) type Databases = [(String, Option<Workload>)];
@@ -35,13 +59,13 @@ pub(super) fn connector(
     (cluster, databases, known): (Option<&ClusterPlan>, &Databases, &[String]),
     settings: &mut Vec<Setting>,
 ) -> Option<(ConnectorPlan, Vec<TopicPlan>)> {
-    section.check_keys(sink, schema::CONNECTOR);
+    section.check_keys(sink, CONNECTOR);
     for (key, line) in [("class", "class = \"postgres-source\""), ("database", "database = \"shop\"")] {
         if section.entry(key).is_none() {
             section.missing(sink, key, line);
         }
     }
-    section.word(sink, "class", &["postgres-source"]);
+    section.word(sink, "class", CONNECTOR);
     section.integer(sink, "workers", 1, 1);
     let given = GivenToConnector::read(sink, section);
     let (database, node) = section.text(sink, "database")?;

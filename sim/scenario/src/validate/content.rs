@@ -4,8 +4,23 @@ use crate::diagnostic::{Sink, TextProblem};
 use crate::limits::{HEADER_BYTES_MAX, HEADERS_MAX};
 use crate::plan::{Disorder, Keys, TOMBSTONE_HEADER};
 use crate::read::Section;
+use crate::schema::{Key, TableKeys, Type};
 use crate::tree::{Entry, Kind, shorten};
 use crate::{codes, units};
+
+pub(super) const TIME: &TableKeys = &TableKeys::new(
+    "time",
+    "`time` of a producer",
+    &[
+        Key::new(
+            "out-of-order",
+            Type::PERCENTAGE,
+            "Percentage of records whose timestamp is earlier than their send",
+        )
+        .required(),
+        Key::new("by", Type::Distribution, "How much earlier it is: \"0s..3s\"").required(),
+    ],
+);
 
 /// The millionths of the records that are tombstones. `keys` is `None` if it has an error of its own.
 pub(super) fn tombstones(sink: &mut Sink<'_>, section: &Section<'_>, keys: Option<Keys>) -> Option<u32> {
@@ -27,7 +42,7 @@ pub(super) fn disorder(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Opt
     }
     let (entry, path) = (section.table(sink, "time")?, section.path_of("time"));
     let time = Section { path: &path, table: entry.node.table()?, head: entry.key_span };
-    time.check_keys(sink, crate::schema::TIME);
+    time.check_keys(sink, TIME);
     for key in ["out-of-order", "by"].into_iter().filter(|key| time.entry(key).is_none()) {
         time.missing(sink, key, "time = { out-of-order = \"20%\", by = \"0s..3s\" }");
     }

@@ -5,19 +5,66 @@ use std::time::Duration;
 use tribunal_capture_model::{Mix, Workload};
 
 use super::check_name;
+use super::sites::SITE;
 use crate::diagnostic::{Sink, TextProblem};
 use crate::limits::{
     TABLE_ROWS_MAX, TABLES_MAX, TRANSACTION_ROWS_MAX, TRANSACTIONS_PER_SECOND_MAX, WEIGHT_MAX,
 };
 use crate::read::Section;
-use crate::schema::Keys;
+use crate::schema::{Key, TableKeys, Type};
 use crate::tree::Kind;
-use crate::{codes, schema, units};
+use crate::{codes, units};
+
+pub(super) const DATABASE: &TableKeys = &TableKeys::new(
+    "database",
+    "`[database.NAME]`",
+    &[
+        Key::new("tables", Type::Map, "Each table with its number of rows at the start: { orders = 1000 }")
+            .required(),
+        Key::new("rate", Type::Text("rate"), "Rate of transactions: \"40/s\"")
+            .required()
+            .note("They come at even intervals."),
+        Key::new("rows", Type::Rows, "Rows that each transaction changes: \"1..5\"").default("1"),
+        Key::new(
+            "mix",
+            Type::Table(MIX),
+            "Weights of the kinds of changes: { insert = 50, update = 40, delete = 8, key-change = 2 }",
+        )
+        .default("{ insert = 50, update = 40, delete = 8, key-change = 2 }"),
+        Key::new("rollback", Type::PERCENTAGE, "Percentage of transactions that are rolled back")
+            .default("\"0%\""),
+        Key::new("long", Type::Table(LONG), "Transactions that stay open: { share = \"1%\", for = \"5s\" }")
+            .note("Later ones commit in the meantime."),
+        Key::new("rack", Type::Names("string"), "The rack of the database"),
+        SITE,
+    ],
+);
+
+pub(super) const MIX: &TableKeys = &TableKeys::new(
+    "mix",
+    "`mix` of a database",
+    &[
+        Key::new("insert", Type::Integer(0, WEIGHT_MAX), "Weight of inserts").default("0"),
+        Key::new("update", Type::Integer(0, WEIGHT_MAX), "Weight of updates").default("0"),
+        Key::new("delete", Type::Integer(0, WEIGHT_MAX), "Weight of deletes").default("0"),
+        Key::new("key-change", Type::Integer(0, WEIGHT_MAX), "Weight of updates that change the primary key")
+            .default("0"),
+    ],
+);
+
+pub(super) const LONG: &TableKeys = &TableKeys::new(
+    "long",
+    "`long` of a database",
+    &[
+        Key::new("share", Type::PERCENTAGE, "Percentage of transactions that stay open").required(),
+        Key::new("for", Type::DURATION, "How long they stay open").required(),
+    ],
+);
 
 const MIX_DEFAULT: Mix = Mix { insert: 50, update: 40, delete: 8, key_change: 2 };
 
 pub(super) fn workload(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Workload> {
-    section.check_keys(sink, schema::DATABASE);
+    section.check_keys(sink, DATABASE);
     for (key, line) in [("tables", "tables = { orders = 1000 }"), ("rate", "rate = \"40/s\"")] {
         if section.entry(key).is_none() {
             section.missing(sink, key, line);
@@ -25,13 +72,12 @@ pub(super) fn workload(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Wor
     }
     let tables = within(sink, section, "tables", None, tables);
     let (interval, rows) = (interval(sink, section), rows(sink, section));
-    let mix = section
-        .entry("mix")
-        .map_or(Some(MIX_DEFAULT), |_| within(sink, section, "mix", Some(schema::MIX), mix));
+    let mix =
+        section.entry("mix").map_or(Some(MIX_DEFAULT), |_| within(sink, section, "mix", Some(MIX), mix));
     let rollback = section.entry("rollback").map_or(Some(0), |_| share(sink, section, "rollback"));
     let long = section
         .entry("long")
-        .map_or(Some((0, Duration::ZERO)), |_| within(sink, section, "long", Some(schema::LONG), long));
+        .map_or(Some((0, Duration::ZERO)), |_| within(sink, section, "long", Some(LONG), long));
     Some(Workload {
         tables: tables?,
         interval: interval?,
@@ -47,7 +93,7 @@ fn within<T>(
     sink: &mut Sink<'_>,
     section: &Section<'_>,
     key: &str,
-    keys: Option<&Keys>,
+    keys: Option<&TableKeys>,
     read: fn(&mut Sink<'_>, &Section<'_>) -> Option<T>,
 ) -> Option<T> {
     let (entry, path) = (section.table(sink, key)?, section.path_of(key));
@@ -117,7 +163,7 @@ fn share(sink: &mut Sink<'_>, section: &Section<'_>, key: &str) -> Option<u32> {
 }
 
 fn long(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<(u32, Duration)> {
-    for key in schema::LONG.built.iter().filter(|key| section.entry(key).is_none()) {
+    for key in LONG.required().filter(|key| section.entry(key).is_none()) {
         section.missing(sink, key, "long = { share = \"1%\", for = \"5s\" }");
     }
     share(sink, section, "share").zip(section.duration(sink, "for"))

@@ -4,7 +4,7 @@ use tribunal_engine::id::TopicPartition;
 
 use super::action::targets;
 use super::refer::Names;
-use crate::action::Action;
+use crate::action::{Action, KEYS};
 use crate::diagnostic::{Sink, TextProblem};
 use crate::disk_fault::{DiskFaultKind, DiskFaultPlan, FileKind};
 use crate::file_loss::{FileLoss, FileLossKind};
@@ -21,9 +21,8 @@ pub(crate) fn action(
     action: &str,
 ) -> Option<(Action, TargetExpr)> {
     let kind = kind(sink, section, action);
-    let words: Vec<&'static str> = FileKind::NAMED.iter().map(|(_, name, _)| *name).collect();
     let files = match section.entry("files") {
-        Some(_) => section.word(sink, "files", &words),
+        Some(_) => section.word(sink, "files", KEYS),
         None => Some(FileKind::All.name()),
     };
     let partition = partition(sink, section, names);

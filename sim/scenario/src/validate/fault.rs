@@ -6,14 +6,56 @@ use std::time::Duration;
 use super::load::Load;
 use super::refer::Names;
 use super::{Site, after, alter, check_name, injection, operate, trigger};
-use crate::action::Action;
+use crate::action::{self, Action};
 use crate::diagnostic::{Sink, Span, TextProblem};
-use crate::limits::ADDED_MAX;
+use crate::limits::{ADDED_MAX, TIMES_MAX};
 use crate::plan::{ClusterPlan, FaultPlan, Injection, Moment, RunSettings, Trigger};
 use crate::read::Section;
+use crate::schema::{Key, TableKeys, Type};
 use crate::target::Target;
 use crate::units::show;
-use crate::{codes, schema, units};
+use crate::{codes, units};
+
+pub(super) const FAULT: &TableKeys = &TableKeys::new(
+    "fault",
+    "`[fault.NAME]`",
+    &[
+        Key::new("at", Type::Text("duration or range"), "Fires once, at this time: \"10s\" or a range").note(
+            "It is measured from the start of the load. A fault has exactly one of `at`, `when`, \
+                 `after` and `every`: see [when a fault \
+                 fires](../scenario-format.md#when-a-fault-fires).",
+        ),
+        Key::new(
+            "when",
+            Type::Text("[expression](../scenario-format.md#expressions)"),
+            "Fires once, when this condition becomes true",
+        ),
+        Key::new("after", Type::TEXT, "Fires after another fault: \"other + 2s\", \"other.end + 2s\"").note(
+            "It follows each start or each end of `other`; `\"other.first + 2s\"` follows only the \
+                 first start.",
+        ),
+        Key::new("every", Type::Text("duration or range"), "Fires repeatedly, at this interval: \"3s..8s\"")
+            .note("The interval is between starts."),
+        Key::new("from", Type::DURATION, "When `every` begins")
+            .otherwise("after one interval")
+            .note("This is the time of the first firing."),
+        Key::new("until", Type::DURATION, "When `every` ends")
+            .otherwise("the end of the load")
+            .note("The fault fires only before this time."),
+        Key::new("times", Type::Integer(1, TIMES_MAX), "Maximum number of times that `every` fires")
+            .otherwise("no limit"),
+        Key::new("chance", Type::PERCENTAGE, "Probability that the fault fires when triggered: \"30%\"")
+            .default("\"100%\"")
+            .note("It applies each time."),
+        Key::new("pick", Type::Picks(injection::PICK), "One of several actions, chosen at random by weight")
+            .note("Each firing chooses anew."),
+        injection::ACTION.otherwise("required without `pick`"),
+        injection::FOR,
+        Key::new("optional", Type::Boolean, "Whether it is acceptable that the fault never fires")
+            .default("false"),
+    ],
+)
+.and(action::KEYS);
 
 /// Everything a fault is read with.
 pub(super) struct Context<'a> {
@@ -64,7 +106,7 @@ pub(super) fn faults(
 }
 
 fn fault(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, context: &Context<'_>) -> Option<FaultPlan> {
-    section.check_keys(sink, schema::FAULT);
+    section.check_keys(sink, FAULT);
     let trigger = trigger::trigger(sink, section, context);
     let chance = match section.entry("chance") {
         Some(_) => section.quantity(sink, "chance", "a percentage", ["%", "%"], units::share),

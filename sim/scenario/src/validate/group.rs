@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem};
 use super::super::distribution::Distribution;
 use super::super::limits::{CLIENTS_MAX, ID_MAX};
@@ -11,7 +12,10 @@ use super::super::read::Section;
 use super::super::settings::Given;
 use super::super::tree::shorten;
 use super::super::units::DurationRange;
-use super::super::{codes, schema};
+use super::load::CONSUMER;
+
+/// The keys of a consumer that require `members`.
+const GROUP: [&str; 4] = ["work", "commit", "group", "to"];
 
 /// The group of `[consumer.NAME]`: `Some(None)` if it has none, `None` if its keys are wrong.
 pub(super) fn group(sink: &mut Sink<'_>, section: &Section<'_>, name: &str) -> Option<Option<GroupPlan>> {
@@ -87,7 +91,7 @@ pub(super) fn one_table_each(sink: &mut Sink<'_>, top: &Section<'_>, consumers: 
 }
 
 fn without_members(sink: &mut Sink<'_>, section: &Section<'_>) {
-    for entry in schema::GROUP.iter().filter_map(|key| section.entry(key)) {
+    for entry in GROUP.iter().filter_map(|key| section.entry(key)) {
         let message = format!("`{}` requires `members`", section.path_of(&entry.key));
         let problem = TextProblem::new(codes::BAD_GROUP, 0..0, message).label("only for consumer groups");
         sink.push(entry.key_span, problem.help("add a line like: members = 6"));
@@ -115,8 +119,7 @@ fn is_id(id: &str) -> bool {
 }
 
 fn commit(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Commit> {
-    let names: Vec<&'static str> = Commit::NAMED.iter().map(|(name, _)| *name).collect();
-    let word = section.word(sink, "commit", &names)?;
+    let word = section.word(sink, "commit", CONSUMER)?;
     Commit::NAMED.iter().find(|(name, _)| *name == word).map(|(_, commit)| *commit)
 }
 

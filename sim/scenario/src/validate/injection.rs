@@ -4,12 +4,32 @@ use tribunal_engine::config::Properties;
 
 use super::refer::Names;
 use super::{action, alter};
-use crate::action::Action;
+use crate::action::{Action, KEYS, TABLE};
+use crate::codes;
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::limits::{PICKS_MAX, WEIGHT_MAX};
 use crate::plan::Injection;
 use crate::read::Section;
-use crate::{codes, schema};
+use crate::schema::{Key, TableKeys, Type};
+
+pub(super) const PICK: &TableKeys = &TableKeys::new(
+    "fault",
+    "An entry of a fault's `pick`",
+    &[
+        Key::new("weight", Type::Integer(1, WEIGHT_MAX), "Relative weight of this entry of `pick`")
+            .default("1"),
+        ACTION.required(),
+        FOR,
+    ],
+)
+.and(KEYS);
+
+pub(super) const ACTION: Key =
+    Key::new("action", Type::Word(|| TABLE.iter().map(|row| row.name).collect()), "The kind of fault")
+        .note("Each [action](faults.md#actions) has some of the [keys of actions](#keys-of-actions).");
+pub(super) const FOR: Key =
+    Key::new("for", Type::Text("duration or range"), "Duration of the fault; by default until the load ends")
+        .otherwise("until the load ends; zero for `restart`");
 
 pub(super) fn injections(
     sink: &mut Sink<'_>,
@@ -19,8 +39,7 @@ pub(super) fn injections(
     let Some(node) = section.node("pick") else {
         return injection(sink, section, names).map(|injection| vec![injection]);
     };
-    let of_strikes = schema::STRIKE_ITSELF.iter().chain(schema::ACTION_KEYS);
-    for entry in of_strikes.filter_map(|key| section.entry(key)) {
+    for entry in PICK.names().filter_map(|key| section.entry(key)) {
         let message = format!("`{}` cannot be combined with `pick`", section.path_of(&entry.key));
         let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("conflicts with `pick`");
         sink.push(entry.key_span, problem.help("each entry of `pick` has its own action and keys"));
@@ -50,7 +69,7 @@ pub(super) fn injections(
             };
             let head = Span { start: node.span.start, end: node.span.start + 1 };
             let entry = Section { path: &path, table, head };
-            entry.check_keys(sink, schema::STRIKE);
+            entry.check_keys(sink, PICK);
             injection(sink, &entry, names)
         })
         .collect();

@@ -1,10 +1,21 @@
 //! `keys` of a producer: a number, or `{ distinct = 5000, skew = "zipf 1.1" }`.
 
+use crate::codes;
 use crate::diagnostic::{Sink, TextProblem};
 use crate::limits::{EXPONENT_MAX, KEYS_MAX};
 use crate::plan::{Keys, Skew};
 use crate::read::Section;
-use crate::{codes, schema};
+use crate::schema::{Key, TableKeys, Type};
+
+pub(super) const KEYS: &TableKeys = &TableKeys::new(
+    "keys",
+    "`keys` of a producer",
+    &[
+        Key::new("distinct", Type::Integer(1, KEYS_MAX), "Number of distinct keys").required(),
+        Key::new("skew", Type::TEXT, "How often each key is used: \"even\", or \"zipf 1.1\"")
+            .default("\"even\""),
+    ],
+);
 
 pub(super) fn keys(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Keys> {
     let Some(entry) = section.entry("keys") else { return Some(Keys { distinct: 0, skew: Skew::Even }) };
@@ -14,7 +25,7 @@ pub(super) fn keys(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Keys> {
     };
     let path = section.path_of("keys");
     let keys = Section { path: &path, table, head: entry.key_span };
-    keys.check_keys(sink, schema::KEYS);
+    keys.check_keys(sink, KEYS);
     if keys.entry("distinct").is_none() {
         keys.missing(sink, "distinct", "keys = { distinct = 5000, skew = \"zipf 1.1\" }");
     }

@@ -6,17 +6,130 @@ use std::time::Duration;
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Scope};
 use tribunal_engine::id::TopicName;
 
+use super::sites::SITE;
 use super::{Marks, check_name, connector, content, database, group, keys, rate, stream, topic, transaction};
 use crate::diagnostic::{Sink, TextProblem, suggest};
 use crate::limits::{CLIENTS_MAX, VALUE_SIZE_MAX};
 use crate::plan::{
-    ClusterPlan, ConnectorPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan, mean_value_bytes,
+    ClusterPlan, Commit, ConnectorPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan,
+    mean_value_bytes,
 };
 use crate::read::Section;
-use crate::settings::Given;
+use crate::schema::{Key, TableKeys, Type};
+use crate::settings::{Given, PROPERTIES, PROPERTIES_FILE, config_key};
 use crate::tree::{Entry, Node, Table, shorten};
 use crate::units::SizeRange;
-use crate::{codes, schema, units};
+use crate::{codes, units};
+
+pub(super) const PRODUCER: &TableKeys = &TableKeys::new(
+    "producer",
+    "`[producer.NAME]`",
+    &[
+        Key::new("topic", Type::TEXT, "Topic to produce to").required(),
+        Key::new("count", Type::Integer(1, CLIENTS_MAX), "Number of producer instances").default("1"),
+        Key::new(
+            "rate",
+            Type::RateOrSteps(rate::RATE_STEP),
+            "Rate of each instance: \"50/s\", \"5MB/s\", \"unlimited\", or a list of steps",
+        )
+        .required()
+        .note("See [rates](../scenario-format.md#rates)."),
+        Key::new(
+            "keys",
+            Type::CountOrTable(keys::KEYS),
+            "Number of distinct keys; 0 for records without a key",
+        )
+        .default("0")
+        .note(
+            "They are uniformly distributed. For hot keys, write `{ distinct = 5000, skew = \"zipf \
+                 1.1\" }`.",
+        ),
+        Key::new("value-size", Type::Text("size or range"), "Size of a record's value: \"100B\", or a range")
+            .default("\"100B\""),
+        Key::new(
+            "compresses-to",
+            Type::PERCENTAGE,
+            "Compressed size of a value, as a percentage of the original: \"30%\"",
+        )
+        .otherwise("almost zero")
+        .note("It applies with a `compression.type`."),
+        Key::new("tombstones", Type::PERCENTAGE, "Percentage of records with a null value: \"10%\"")
+            .default("\"0%\"")
+            .note("It requires `keys`."),
+        Key::new("headers", Type::Headers, "Headers of every record: { source = \"shop\" }"),
+        Key::new(
+            "time",
+            Type::Table(content::TIME),
+            "Event times before the send: { out-of-order = \"20%\", by = \"0s..3s\" }",
+        )
+        .otherwise("the time of the send"),
+        Key::new(
+            "transaction",
+            Type::Table(transaction::TRANSACTION),
+            "Makes the producer transactional: { records = \"1..10\", abort = \"10%\" }",
+        )
+        .note("Setting a `transactional.id` also does."),
+        Key::new("quota", Type::BYTE_RATE, "Produce quota per client and broker: \"200kB/s\"")
+            .note("See [client quotas](../scenario-format.md#client-quotas)."),
+        Key::new(
+            "rack",
+            Type::Names("string, or list of strings"),
+            "The rack of its instances, or a list in which they are placed in turn",
+        )
+        .note("See [racks](../scenario-format.md#racks)."),
+        SITE,
+        PROPERTIES_FILE,
+        PROPERTIES,
+        config_key(Some(Scope::Producer)),
+    ],
+);
+
+pub(super) const CONSUMER: &TableKeys = &TableKeys::new(
+    "consumer",
+    "`[consumer.NAME]`",
+    &[
+        Key::new("topics", Type::Texts, "Topics to consume").required(),
+        Key::new(
+            "members",
+            Type::Integer(1, CLIENTS_MAX),
+            "Makes it a consumer group with this number of members",
+        )
+        .otherwise("no group")
+        .note("`work`, `commit`, `group` and `to` require it."),
+        Key::new("work", Type::Distribution, "Processing time per record").default("\"0s\""),
+        Key::new(
+            "commit",
+            Type::Word(|| Commit::NAMED.iter().map(|(name, _)| *name).collect()),
+            "When offsets are committed",
+        )
+        .default("\"after-processing\"")
+        .note(
+            "[Consumers](../scenario-format.md#consumers) explains each value. Without this key, a \
+                 given `enable.auto.commit` applies.",
+        ),
+        Key::new("group", Type::TEXT, "Group id; defaults to the name of the table")
+            .otherwise("the table's name")
+            .note("Without this key, a given `group.id` applies."),
+        Key::new(
+            "to",
+            Type::TextOrTable(transaction::TO),
+            "Topic to which members write one output record per input record",
+        )
+        .otherwise("no output"),
+        Key::new("quota", Type::BYTE_RATE, "Fetch quota per client and broker: \"1MB/s\"")
+            .note("See [client quotas](../scenario-format.md#client-quotas)."),
+        Key::new(
+            "rack",
+            Type::Names("string, or list of strings"),
+            "The rack of its members, or a list in which they are placed in turn",
+        )
+        .note("See [racks](../scenario-format.md#racks)."),
+        SITE,
+        PROPERTIES_FILE,
+        PROPERTIES,
+        config_key(Some(Scope::Consumer)),
+    ],
+);
 
 /// Size of a record's value if the scenario says nothing.
 const VALUE_SIZE_DEFAULT: SizeRange = SizeRange { min: 100, max: 100 };
@@ -215,7 +328,7 @@ fn producer(
     load: Option<Duration>,
     settings: &mut Vec<Setting>,
 ) -> Option<ProducerPlan> {
-    section.check_keys(sink, schema::PRODUCER);
+    section.check_keys(sink, PRODUCER);
     for (key, line) in [("topic", "topic = \"orders\""), ("rate", "rate = \"50/s\"")] {
         if section.entry(key).is_none() {
             section.missing(sink, key, line);
@@ -319,7 +432,7 @@ fn consumer(
     topics: &[String],
     settings: &mut Vec<Setting>,
 ) -> Option<ConsumerPlan> {
-    section.check_keys(sink, schema::CONSUMER);
+    section.check_keys(sink, CONSUMER);
     if section.entry("topics").is_none() {
         section.missing(sink, "topics", "topics = [\"orders\"]");
     }

@@ -29,6 +29,7 @@ pub(super) mod sites;
 mod steps;
 mod stream;
 mod stream_topics;
+pub(super) mod tables;
 mod topic;
 mod transaction;
 mod trigger;
@@ -39,14 +40,64 @@ use std::time::Duration;
 pub(super) use refer::Names;
 pub use trigger::moment;
 
+use super::codes;
 use super::diagnostic::{Sink, Span, TextProblem};
 use super::expect::Expectation;
 use super::limits::NAME_MAX;
 use super::matrix::Matrix;
 use super::plan::{Axis, ClusterPlan, FORMAT, FaultPlan, Plan, RunSettings, Scenario, Setting, Tolerance};
 use super::read::Section;
+use super::schema::{Key, TableKeys, Type};
 use super::tree::{Entry, Kind, Node, Table};
-use super::{codes, schema};
+
+pub(super) const TOP: &TableKeys = &TableKeys::new(
+    "top",
+    "Top of the file",
+    &[
+        Key::new("format", Type::Format, "Version of the format: 1").required(),
+        Key::new("name", Type::TEXT, "Title of the scenario").required(),
+        Key::new("hypothesis", Type::TEXT, "The claim that the scenario tests").note("The report shows it."),
+        Key::new("tags", Type::Texts, "Tags for finding the scenario").note("`tribunal list` shows them."),
+        Key::new("include", Type::Texts, "Files to merge in; values in this file override theirs"),
+        Key::new("expect", Type::List(run::EXPECT), "What must be true for the scenario to pass")
+            .note("See [expectations](../scenario-format.md#expectations)."),
+        Key::new("run", Type::Table(run::RUN), "Duration and seeds").required(),
+        Key::new(
+            "matrix",
+            Type::Map,
+            "Values to compare, one variant per combination: acks = [\"1\", \"all\"]",
+        ),
+        Key::new("cluster", Type::Table(cluster::CLUSTER), "Brokers, controllers, network and disks"),
+        Key::new(
+            "site",
+            Type::Named(cluster::OF_SITE),
+            "[site.NAME]: one of several clusters, with the keys in which it differs from [cluster]",
+        )
+        .note("It takes all of those except `protocol`."),
+        Key::new("wan", Type::Wan(sites::wan::WAN), "The network between sites; [wan.A-B] for one pair"),
+        Key::new(
+            "mirror",
+            Type::Named(sites::mirror::MIRROR),
+            "[mirror.NAME]: MirrorMaker 2 from one site to another",
+        ),
+        Key::new("topic", Type::Named(topic::TOPIC), "[topic.NAME]")
+            .otherwise("required without a connector"),
+        Key::new("producer", Type::Named(load::PRODUCER), "[producer.NAME]"),
+        Key::new("consumer", Type::Named(load::CONSUMER), "[consumer.NAME]"),
+        Key::new("stream", Type::Named(stream::STREAM), "[stream.NAME]: a stream processing application"),
+        Key::new(
+            "database",
+            Type::Named(database::DATABASE),
+            "[database.NAME]: tables that change, with a log and a replication slot",
+        ),
+        Key::new(
+            "connector",
+            Type::Named(connector::CONNECTOR),
+            "[connector.NAME]: a Connect worker that captures a database",
+        ),
+        Key::new("fault", Type::Named(fault::FAULT), "[fault.NAME]: what breaks, and when"),
+    ],
+);
 
 /// Where things of a plan stand in the file, by their path such as `topic.orders.config.min.insync.replicas`.
 pub(super) type Marks = BTreeMap<String, Span>;
@@ -59,7 +110,7 @@ pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, sourc
         return None;
     }
     format(sink, &top);
-    top.check_keys(sink, schema::TOP);
+    top.check_keys(sink, TOP);
     let name = top.text(sink, "name").map(|(name, _)| printable(name));
     if top.entry("name").is_none() {
         top.missing(sink, "name", "name = \"What happens when the leader dies\"");

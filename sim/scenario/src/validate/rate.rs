@@ -6,9 +6,32 @@ use crate::diagnostic::{Sink, TextProblem, nearest};
 use crate::limits::{RATE_MAX, STEPS_MAX};
 use crate::plan::{Pace, RateStep};
 use crate::read::Section;
+use crate::schema::{Key, TableKeys, Type};
 use crate::tree::{Kind, Node};
 use crate::units::{Rate, show};
-use crate::{codes, schema, units};
+use crate::{codes, units};
+
+pub(super) const RATE_STEP: &TableKeys = &TableKeys::new(
+    "step",
+    "A step of a producer's `rate`",
+    &[
+        Key::new("from", Type::DURATION, "When a step of `rate` begins, measured from the start of the load")
+            .required(),
+        Key::new(
+            "rate",
+            Type::Text("rate, in records or bytes"),
+            "Rate of each instance from then on: \"50/s\", \"5MB/s\" or \"0/s\"",
+        )
+        .required(),
+        Key::new(
+            "ramp",
+            Type::DURATION,
+            "Time over which the rate changes linearly from that of the previous step",
+        )
+        .default("\"0s\"")
+        .note("It starts at `from`."),
+    ],
+);
 
 const UNLIMITED: &str = "unlimited";
 const STEP: &str = "{ from = \"20s\", rate = \"40/s\" }";
@@ -148,9 +171,9 @@ fn steps(
 }
 
 fn step(sink: &mut Sink<'_>, section: &Section<'_>, context: Context) -> Option<RateStep> {
-    section.check_keys(sink, schema::STEP);
+    section.check_keys(sink, RATE_STEP);
     // A key that is misspelled is not reported as missing, too.
-    if section.table.entries.iter().all(|entry| schema::STEP.built.contains(&entry.key.as_str())) {
+    if section.table.entries.iter().all(|entry| RATE_STEP.has(&entry.key)) {
         for key in ["from", "rate"].into_iter().filter(|key| section.entry(key).is_none()) {
             section.missing(sink, key, STEP);
         }

@@ -2,15 +2,46 @@
 
 use std::time::Duration;
 
+use crate::codes;
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::expect::{Claim, Expectation};
 use crate::limits::RUN_MAX;
 use crate::matrix::Matrix;
 use crate::plan::{Network, RunSettings, SMALL_WINDOWS_ONLY, Scenario};
 use crate::read::Section;
+use crate::schema::{Key, TableKeys, Type};
 use crate::seeds::{SEEDS_MAX, SeedSet};
 use crate::tree::{Kind, Node};
-use crate::{codes, schema};
+
+pub(super) const RUN: &TableKeys = &TableKeys::new(
+    "run",
+    "`[run]`",
+    &[
+        Key::new("duration", Type::DURATION, "Simulated time under load: \"40s\"").required(),
+        Key::new("settle", Type::DURATION, "Maximum time for the cluster to recover after the load ends")
+            .otherwise("[calculated](../scenario-format.md#the-end-of-a-run)"),
+        Key::new("seeds", Type::Seeds, "\"1..20\", 20, or a list")
+            .default("\"1..20\"")
+            .note("A count such as `50` means 1 to 50, and `[7, 13]` is a list."),
+        Key::new(
+            "network",
+            Type::Word(|| Network::NAMED.iter().map(|(name, _)| *name).collect()),
+            "What carries the bytes between hosts: turmoil or direct",
+        )
+        .otherwise("`turmoil` up to 20 hosts, [with small windows](../scenario-format.md#the-network)")
+        .note("`--network` overrides it."),
+    ],
+);
+
+pub(super) const EXPECT: &TableKeys = &TableKeys::new(
+    "expect",
+    "An entry of `expect`",
+    &[
+        Key::new("that", Type::TEXT, "holds GUARANTEE, breaks GUARANTEE in some seed, or a condition")
+            .required(),
+        Key::new("on", Type::Map, "The variants it applies to: { acks = \"all\" }").otherwise("all variants"),
+    ],
+);
 
 /// Settle time of a scenario that names none; longer where recovery may take longer.
 const SETTLE_DEFAULT: Duration = Duration::from_secs(10);
@@ -25,7 +56,7 @@ pub(super) fn settings(sink: &mut Sink<'_>, top: &Section<'_>) -> Option<RunSett
         return None;
     };
     let section = Section { path: "run", table: entry.node.table()?, head: entry.key_span };
-    section.check_keys(sink, schema::RUN);
+    section.check_keys(sink, RUN);
     if section.entry("duration").is_none() {
         section.missing(sink, "duration", "duration = \"40s\"");
     }
@@ -46,8 +77,7 @@ pub(super) fn settings(sink: &mut Sink<'_>, top: &Section<'_>) -> Option<RunSett
     let seeds = section.node("seeds").map_or(Some(SEEDS_DEFAULT), |node| seeds(sink, node));
     let settle_stated = section.entry("settle").is_some();
     let settle = if settle_stated { settle? } else { SETTLE_DEFAULT };
-    let names: Vec<&'static str> = Network::NAMED.iter().map(|(name, _)| *name).collect();
-    let network = section.word(sink, "network", &names).and_then(Network::named).unwrap_or(Network::Turmoil);
+    let network = section.word(sink, "network", RUN).and_then(Network::named).unwrap_or(Network::Turmoil);
     Some(RunSettings { duration: duration?, settle, settle_stated, seeds: seeds?, network })
 }
 
@@ -146,7 +176,7 @@ fn expectation(sink: &mut Sink<'_>, item: &Node, matrix: &Matrix<'_>) -> Option<
     };
     let head = Span { start: item.span.start, end: item.span.start + 1 };
     let section = Section { path: "expect", table, head };
-    section.check_keys(sink, schema::EXPECT);
+    section.check_keys(sink, EXPECT);
     if section.entry("that").is_none() {
         section.missing(sink, "that", "that = \"holds no-acked-record-lost\"");
     }

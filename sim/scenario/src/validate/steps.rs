@@ -10,8 +10,73 @@ use crate::diagnostic::{Sink, Span, TextProblem, list, nearest};
 use crate::limits::{FLAT_MAP_MAX, KEYS_MAX, STREAM_STEPS_MAX, WINDOWS_OVERLAP_MAX};
 use crate::plan::text_of_value;
 use crate::read::Section;
-use crate::schema::STREAM_STEPS;
+use crate::schema::{Key, TableKeys, Type};
 use crate::{codes, units};
+
+/// The kinds of steps. The first key of each names it.
+pub(super) const KINDS: &[&TableKeys] = &[FILTER, FLAT_MAP, REKEY, JOIN, WINDOW, AGGREGATE, TO];
+
+const FILTER: &TableKeys =
+    &kind_of_step(&[Key::new("filter", Type::PERCENTAGE, "Keeps this percentage of the records: \"50%\"")]);
+const FLAT_MAP: &TableKeys = &kind_of_step(&[Key::new(
+    "flat-map",
+    Type::Integer(1, FLAT_MAP_MAX as i64),
+    "Makes this number of records of each one",
+)]);
+const REKEY: &TableKeys = &kind_of_step(&[Key::new(
+    "rekey",
+    Type::Integer(1, KEYS_MAX),
+    "Maps the keys onto this number of keys; a later join or aggregate repartitions",
+)]);
+pub(super) const JOIN: &TableKeys = &kind_of_step(&[
+    Key::new("join", Type::TEXT, "Joins with this topic by key"),
+    Key::new(
+        "kind",
+        Type::Word(|| vec!["inner", "left", "outer"]),
+        "inner, left or outer: which records without a match have a result",
+    )
+    .default("\"inner\"")
+    .note("A `join` with a table cannot be `outer`."),
+    Key::new("within", Type::DURATION, "How far apart the timestamps of two joined records may be")
+        .otherwise("required for a `join` without `table`"),
+    GRACE,
+    Key::new("table", Type::Boolean, "Joins with the latest value of each key instead").default("false"),
+]);
+pub(super) const WINDOW: &TableKeys = &kind_of_step(&[
+    Key::new(
+        "window",
+        Type::Word(|| vec!["tumbling", "hopping", "session"]),
+        "tumbling, hopping or session windows, for the aggregate that follows",
+    ),
+    Key::new("size", Type::DURATION, "Length of a tumbling or hopping window")
+        .otherwise("required for these windows"),
+    Key::new("advance", Type::DURATION, "Time between the starts of hopping windows")
+        .otherwise("required for `hopping`"),
+    Key::new("gap", Type::DURATION, "Inactivity that ends a session").otherwise("required for `session`"),
+    GRACE,
+]);
+pub(super) const AGGREGATE: &TableKeys = &kind_of_step(&[
+    Key::new("aggregate", Type::Word(|| vec!["count", "sum", "last"]), "count, sum or last, by key"),
+    Key::new("store", Type::TEXT, "Name of the aggregate's state store")
+        .otherwise("the value of `aggregate`"),
+    Key::new(
+        "emit",
+        Type::Word(|| vec!["updates", "closed"]),
+        "updates, or closed for one result when a window closes",
+    )
+    .default("\"updates\"")
+    .note("It goes with `aggregate`."),
+]);
+const TO: &TableKeys = &kind_of_step(&[
+    Key::new("to", Type::TEXT, "Topic for the results").otherwise("required as the last step")
+]);
+const GRACE: Key =
+    Key::new("grace", Type::DURATION, "How long a window or a join accepts records that are out of order")
+        .default("\"0s\"");
+
+const fn kind_of_step(keys: &'static [Key]) -> TableKeys {
+    TableKeys::new("steps", "An entry of a stream's `steps`", keys)
+}
 
 /// One entry of the list.
 enum Read {
@@ -122,8 +187,8 @@ fn in_order(sink: &mut Sink<'_>, from: TopicName, steps: Vec<(Read, Span)>, all:
 }
 
 fn step(sink: &mut Sink<'_>, step: &Section<'_>, topics: &[String]) -> Option<Read> {
-    let names = || STREAM_STEPS.iter().map(|keys| keys.built[0]);
-    let Some(keys) = STREAM_STEPS.iter().find(|keys| step.entry(keys.built[0]).is_some()) else {
+    let names = || KINDS.iter().map(|keys| keys.own[0].name);
+    let Some(keys) = KINDS.iter().find(|keys| step.entry(keys.own[0].name).is_some()) else {
         let near = step.table.entries.iter().find_map(|entry| nearest(&entry.key, names()));
         let help = near.map_or_else(
             || format!("a step has one of {}", list(names())),
@@ -131,7 +196,7 @@ fn step(sink: &mut Sink<'_>, step: &Section<'_>, topics: &[String]) -> Option<Re
         );
         return refuse(sink, step.head, "this is not a step", &help);
     };
-    let kind = keys.built[0];
+    let kind = keys.own[0].name;
     if let Some(other) = names().find(|other| *other != kind && step.entry(other).is_some()) {
         return refuse(
             sink,
@@ -193,7 +258,7 @@ fn without(sink: &mut Sink<'_>, step: &Section<'_>, keys: &[&str], what: &str) -
 }
 
 fn window(sink: &mut Sink<'_>, step: &Section<'_>) -> Option<Read> {
-    let window = match step.word(sink, "window", &["tumbling", "hopping", "session"])? {
+    let window = match step.word(sink, "window", WINDOW)? {
         "tumbling" => {
             let size = length(sink, step, "size")?;
             without(sink, step, &["advance", "gap"], "a tumbling window")?;
@@ -220,9 +285,8 @@ fn window(sink: &mut Sink<'_>, step: &Section<'_>) -> Option<Read> {
 }
 
 fn aggregate(sink: &mut Sink<'_>, step: &Section<'_>) -> Option<Aggregate> {
-    let name = step.word(sink, "aggregate", &["count", "sum", "last"]);
-    let emit =
-        step.entry("emit").map_or(Some("updates"), |_| step.word(sink, "emit", &["updates", "closed"]));
+    let name = step.word(sink, "aggregate", AGGREGATE);
+    let emit = step.entry("emit").map_or(Some("updates"), |_| step.word(sink, "emit", AGGREGATE));
     let store = step.entry("store").map_or(name, |_| Some(step.text(sink, "store")?.0));
     let function = match name? {
         "count" => Function::Count,
@@ -233,10 +297,7 @@ fn aggregate(sink: &mut Sink<'_>, step: &Section<'_>) -> Option<Aggregate> {
 }
 
 fn join(sink: &mut Sink<'_>, step: &Section<'_>, topic: Option<TopicName>) -> Option<Join> {
-    let kind = match step
-        .entry("kind")
-        .map_or(Some("inner"), |_| step.word(sink, "kind", &["inner", "left", "outer"]))?
-    {
+    let kind = match step.entry("kind").map_or(Some("inner"), |_| step.word(sink, "kind", JOIN))? {
         "inner" => JoinKind::Inner,
         "left" => JoinKind::Left,
         _ => JoinKind::Outer,

@@ -9,14 +9,50 @@ use tribunal_stream_model::Program;
 use tribunal_streams::{Config, Error, ProcessingGuarantee};
 
 use super::load::{Load, known_topic};
+use super::sites::SITE;
 use super::steps;
+use crate::codes;
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::limits::CLIENTS_MAX;
 use crate::plan::{ClusterPlan, Origin, OwnProgram, PROCESSING_GUARANTEES, Setting, StreamPlan, TopicPlan};
 use crate::read::Section;
-use crate::settings::{GivenToStream, origin};
+use crate::schema::{Key, TableKeys, Type};
+use crate::settings::{GivenToStream, PROPERTIES, PROPERTIES_FILE, config_key, origin};
 use crate::tree::{Node, shorten};
-use crate::{codes, schema};
+
+pub(super) const STREAM: &TableKeys = &TableKeys::new(
+    "stream",
+    "`[stream.NAME]`",
+    &[
+        Key::new("from", Type::TEXT, "Topic that the application reads").required(),
+        Key::new(
+            "steps",
+            Type::StreamSteps(steps::KINDS),
+            "What it does with each record: [{ aggregate = \"count\" }, { to = \"totals\" }]",
+        )
+        .required()
+        .note("See [steps](../streams.md#steps)."),
+        Key::new("instances", Type::Integer(1, CLIENTS_MAX), "Number of instances, each with one thread")
+            .default("1"),
+        Key::new(
+            "guarantee",
+            Type::Word(|| PROCESSING_GUARANTEES.iter().map(|(name, _)| *name).collect()),
+            "at-least-once or exactly-once: the setting processing.guarantee",
+        )
+        .default("\"at-least-once\"")
+        .note("It overrides that of a file."),
+        Key::new(
+            "rack",
+            Type::Names("string, or list of strings"),
+            "The rack of its instances, or a list in which they are placed in turn",
+        )
+        .note("See [racks](../scenario-format.md#racks)."),
+        SITE,
+        PROPERTIES_FILE,
+        PROPERTIES,
+        config_key(None).note("These are the [settings of Kafka Streams](../streams.md#settings)."),
+    ],
+);
 
 const GUARANTEE: &str = "processing.guarantee";
 
@@ -28,7 +64,7 @@ pub(super) fn stream(
     (cluster, load): (Option<&ClusterPlan>, &Load),
     settings: &mut Vec<Setting>,
 ) -> Option<(StreamPlan, Vec<TopicPlan>)> {
-    section.check_keys(sink, schema::STREAM);
+    section.check_keys(sink, STREAM);
     let instances =
         section.entry("instances").map_or(Some(1), |_| section.integer(sink, "instances", 1, CLIENTS_MAX));
     let own = program(sink, section, &load.topic_names);
@@ -120,8 +156,7 @@ fn config(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, given: &GivenT
         }
     }
     if section.entry("guarantee").is_some() {
-        let names: Vec<&'static str> = PROCESSING_GUARANTEES.iter().map(|(name, _)| *name).collect();
-        let word = section.word(sink, "guarantee", &names)?;
+        let word = section.word(sink, "guarantee", STREAM)?;
         config.guarantee = PROCESSING_GUARANTEES.iter().find(|(name, _)| *name == word)?.1;
         let in_config = section.node("config").and_then(Node::table).and_then(|table| table.get(GUARANTEE));
         if let Some(entry) = in_config {

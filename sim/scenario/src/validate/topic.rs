@@ -4,13 +4,38 @@ use tribunal_engine::config::{Scope, TopicConfig, broker_key_of, key};
 use tribunal_engine::id::{NodeId, TopicName};
 
 use super::Marks;
+use super::sites::SITE;
+use crate::codes;
 use crate::diagnostic::{Sink, TextProblem};
-use crate::limits::PARTITIONS_MAX;
+use crate::limits::{BROKERS_MAX, PARTITIONS_MAX};
 use crate::plan::{ClusterPlan, Origin, Setting, TopicPlan};
 use crate::read::Section;
-use crate::settings::{Given, Written, origin_of};
+use crate::schema::{Key, TableKeys, Type};
+use crate::settings::{Given, PROPERTIES, PROPERTIES_FILE, Written, config_key, origin_of};
 use crate::tree::shorten;
-use crate::{codes, schema};
+
+pub(super) const TOPIC: &TableKeys = &TableKeys::new(
+    "topic",
+    "`[topic.NAME]`",
+    &[
+        Key::new("partitions", Type::Integer(1, PARTITIONS_MAX), "Number of partitions")
+            .otherwise("the broker setting `num.partitions`"),
+        Key::new("replication", Type::Integer(1, BROKERS_MAX), "Replication factor")
+            .otherwise("the broker setting `default.replication.factor`")
+            .note("It cannot exceed `brokers`."),
+        Key::new(
+            "replicas",
+            Type::Replicas,
+            "The brokers of each partition, the preferred leader first: [[1, 2, 3], [2, 3, 1]]",
+        )
+        .otherwise("placed by the controller")
+        .note("It implies `partitions` and `replication`."),
+        SITE,
+        PROPERTIES_FILE,
+        PROPERTIES,
+        config_key(Some(Scope::Topic)),
+    ],
+);
 
 pub(super) fn topic(
     sink: &mut Sink<'_>,
@@ -20,7 +45,7 @@ pub(super) fn topic(
     marks: &mut Marks,
     settings: &mut Vec<Setting>,
 ) -> Option<TopicPlan> {
-    section.check_keys(sink, schema::TOPIC);
+    section.check_keys(sink, TOPIC);
     if let Err(problem) = TopicName::check(name) {
         let message = format!("`{}` cannot be the name of a topic", shorten(name));
         sink.push(

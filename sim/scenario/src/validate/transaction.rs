@@ -5,18 +5,43 @@ use std::time::Duration;
 use tribunal_engine::config::{ProducerConfig, Scope};
 use tribunal_engine::variant::TransactionProtocol;
 
+use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem, list};
 use super::super::distribution::Distribution;
 use super::super::limits::RECORDS_MAX;
 use super::super::plan::{Commit, GroupPlan, OutputPlan, Plan, Setting, TransactionPlan};
 use super::super::read::Section;
-use super::super::settings::Given;
+use super::super::schema::{Key, TableKeys, Type};
+use super::super::settings::{Given, PROPERTIES, PROPERTIES_FILE, config_key};
 use super::super::tree::{Node, Table};
 use super::super::units::{self, DurationRange};
-use super::super::{codes, schema};
 use super::Marks;
 use super::lint::mark_of;
 use super::load::known_topic;
+
+pub(super) const TRANSACTION: &TableKeys = &TableKeys::new(
+    "transaction",
+    "`transaction` of a producer",
+    &[
+        Key::new("records", Type::Records, "Number of records per transaction").default("\"1..10\""),
+        Key::new("abort", Type::PERCENTAGE, "Percentage of transactions that are aborted").default("\"0%\""),
+        Key::new("wait", Type::Distribution, "Time between the last record and the commit or abort")
+            .default("\"0s\""),
+        Key::new("same-id", Type::Boolean, "All instances share one transactional.id and fence each other")
+            .default("false"),
+    ],
+);
+
+pub(super) const TO: &TableKeys = &TableKeys::new(
+    "to",
+    "`to` of a consumer group",
+    &[
+        Key::new("topic", Type::TEXT, "Topic for the output records").required(),
+        PROPERTIES_FILE,
+        PROPERTIES,
+        config_key(Some(Scope::Producer)),
+    ],
+);
 
 /// Records of one transaction unless the scenario says it.
 const RECORDS: (u32, u32) = (1, 10);
@@ -40,7 +65,7 @@ pub(super) fn transaction(
     };
     let path = section.path_of("transaction");
     let table = Section { path: &path, table: entry.node.table()?, head: entry.key_span };
-    table.check_keys(sink, schema::TRANSACTION);
+    table.check_keys(sink, TRANSACTION);
     let records = match table.entry("records") {
         Some(entry) if entry.node.scalar().is_some_and(|count| count.parse::<u32>().is_ok()) => table
             .integer(sink, "records", 1, RECORDS_MAX.into())
@@ -112,7 +137,7 @@ pub(super) fn output(
         None => (&nothing, Some(section.text(sink, "to")?)),
     };
     let inner = Section { path: &path, table, head: entry.key_span };
-    inner.check_keys(sink, schema::TO);
+    inner.check_keys(sink, TO);
     if topic.is_none() && inner.entry("topic").is_none() {
         inner.missing(sink, "topic", "to = { topic = \"invoices\" }");
     }

@@ -5,13 +5,30 @@ use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties, Scope,
 use tribunal_mirror::FlowConfig;
 
 use super::{cannot_run, named_by};
+use crate::codes;
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::plan::{MirrorPlan, Origin, Setting};
 use crate::read::Section;
-use crate::settings::origin;
+use crate::schema::{Key, TableKeys, Type};
+use crate::settings::{config_key, origin};
 use crate::tree::{Entry, Node};
 use crate::validate::check_name;
-use crate::{codes, schema};
+
+pub(crate) const MIRROR: &TableKeys = &TableKeys::new(
+    "mirror",
+    "`[mirror.NAME]`",
+    &[
+        Key::new("from", Type::TEXT, "The site that it reads").required(),
+        Key::new("to", Type::TEXT, "The site that it writes")
+            .required()
+            .note("Each direction has at most one mirror."),
+        Key::new("site", Type::TEXT, "The site in which it runs; by default the one that it writes")
+            .otherwise("`to`"),
+        config_key(None)
+            .otherwise("MirrorMaker's defaults")
+            .note("These are the [settings](../mirror.md#settings) of its flow, without prefixes."),
+    ],
+);
 
 /// The settings that a report lists, with their defaults.
 const LISTED: [(&str, &str); 15] = [
@@ -71,7 +88,7 @@ fn mirror(
     names: &[String],
     settings: &mut Vec<Setting>,
 ) -> Option<MirrorPlan> {
-    section.check_keys(sink, schema::MIRROR);
+    section.check_keys(sink, MIRROR);
     for (key, line) in [("from", "from = \"east\""), ("to", "to = \"west\"")] {
         if section.entry(key).is_none() {
             section.missing(sink, key, line);

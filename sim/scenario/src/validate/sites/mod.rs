@@ -2,19 +2,26 @@
 
 pub(crate) mod fail_over;
 mod faults;
-mod mirror;
+pub(super) mod mirror;
 mod topics;
-mod wan;
+pub(super) mod wan;
 
+use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem, suggest};
 use super::super::include::lay_over;
 use super::super::limits::SITES_MAX;
 use super::super::plan::{FaultPlan, Plan, RunSettings, Setting, Sites};
 use super::super::read::Section;
+use super::super::schema::{Key, Type};
 use super::super::tree::{Entry, Kind, Node, Table, shorten};
-use super::super::{codes, schema};
+use super::cluster::OF_SITE;
 use super::load::Load;
 use super::{Site, check_name, fault};
+
+/// The key of the tables in [`PLACED`].
+pub(super) const SITE: Key = Key::new("site", Type::TEXT, "The site that it is in; by default the first")
+    .otherwise("the first site")
+    .shared();
 
 /// The kinds of tables that are in one site.
 const PLACED: [&str; 6] = ["topic", "producer", "consumer", "stream", "database", "connector"];
@@ -86,10 +93,10 @@ pub(super) fn split(sink: &mut Sink<'_>, top: &Section<'_>) -> (Vec<String>, Vec
 
 /// Notes a key that a site cannot have.
 fn is_of_site(sink: &mut Sink<'_>, site: &Entry, entry: &Entry) -> bool {
-    let is_known = schema::SITE.built.contains(&entry.key.as_str());
+    let is_known = OF_SITE.has(&entry.key);
     if !is_known {
         let (path, table) = (format!("site.{}", site.key), Table { entries: vec![entry.clone()] });
-        Section { path: &path, table: &table, head: site.key_span }.check_keys(sink, schema::SITE);
+        Section { path: &path, table: &table, head: site.key_span }.check_keys(sink, OF_SITE);
     }
     is_known
 }

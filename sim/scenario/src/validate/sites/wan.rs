@@ -5,8 +5,28 @@ use crate::diagnostic::Sink;
 use crate::distribution::Distribution;
 use crate::plan::Wan;
 use crate::read::Section;
+use crate::schema::{Key, TableKeys, Type};
 use crate::tree::Table;
-use crate::{schema, units};
+use crate::units;
+
+pub(crate) const WAN: &TableKeys = &TableKeys::new(
+    "wan",
+    "`[wan]` and `[wan.A-B]`",
+    &[
+        Key::new("latency", Type::Distribution, "Time of a message between two sites, one way")
+            .default("{ p50 = \"35ms\", p99 = \"40ms\", max = \"100ms\" }"),
+        Key::new(
+            "bandwidth",
+            Type::BYTE_RATE,
+            "Bandwidth that all connections share, in each direction: \"100MB/s\"",
+        )
+        .default("\"125MB/s\"")
+        .note("Each pair of sites has this much, and at least 1kB/s."),
+        Key::new("loss", Type::PERCENTAGE, "Percentage of messages that are lost and retransmitted")
+            .default("\"0%\"")
+            .note("It is at most 20%."),
+    ],
+);
 
 /// Between the two coasts of a continent, where a round trip takes 60 to 80 ms.
 const LATENCY_DEFAULT: Distribution = Distribution::shape_micros(35_000, 40_000, 100_000);
@@ -54,7 +74,7 @@ pub(super) fn wans(sink: &mut Sink<'_>, top: &Section<'_>, names: &[String]) -> 
 }
 
 fn read(sink: &mut Sink<'_>, section: &Section<'_>, wan: &mut Wan) {
-    section.check_keys(sink, schema::WAN);
+    section.check_keys(sink, WAN);
     wan.latency = section.distribution(sink, "latency").unwrap_or(wan.latency);
     wan.bandwidth = section
         .quantity(sink, "bandwidth", "a rate in bytes", ["kB/s", "MB/s"], units::bytes_per_second)

@@ -5,7 +5,8 @@ use tribunal_engine::config::{KEYS, Scope};
 use tribunal_engine::variant::ProtocolVariant;
 use tribunal_scenario::action::TABLE as ACTIONS;
 use tribunal_scenario::profile::PROFILES;
-use tribunal_scenario::{Guarantee, codes, expr};
+use tribunal_scenario::schema::{IfAbsent, Key, Type};
+use tribunal_scenario::{Guarantee, codes, expr, tables};
 
 use super::{read, root};
 
@@ -55,6 +56,62 @@ fn faults() {
     body.extend(ProtocolVariant::NAMED.iter().map(|(name, _, meaning)| format!("- `{name}`: {meaning}\n")));
     let introduction = "The values of a fault's `action`, and of a cluster's `profile` and `protocol`. [Write a scenario](../write-a-scenario.md#add-faults) has examples.";
     expect_page("faults.md", "Fault actions, profiles and injected bugs", introduction, &body);
+}
+
+fn values(takes: Type) -> String {
+    /// Longer lists are those of actions and protocols.
+    const WORDS_MAX: usize = 10;
+    match takes {
+        Type::Format | Type::Integer(1, 1) => "1".to_owned(),
+        Type::Integer(min, max) => format!("{min} to {max}"),
+        Type::Word(words) if words().len() > WORDS_MAX => "a name from [this list](faults.md)".to_owned(),
+        Type::Word(words) => words().into_iter().map(code).collect::<Vec<_>>().join(", "),
+        Type::Settings(Some(scope)) => format!("[{scope} settings](settings.md#settings-of-a-{scope})"),
+        Type::Text(form) | Type::Names(form) => form.to_owned(),
+        Type::Boolean => "`true`, `false`".to_owned(),
+        Type::Texts => "list of strings".to_owned(),
+        Type::Distribution => "duration, range or [distribution](#a-distribution)".to_owned(),
+        Type::Seeds => "count, range or list".to_owned(),
+        Type::Records | Type::Rows => "number or range".to_owned(),
+        Type::Replicas => "list".to_owned(),
+        Type::Map | Type::Headers | Type::Settings(None) | Type::Table(_) | Type::Wan(_) => {
+            "table".to_owned()
+        }
+        Type::Named(_) => "tables with names".to_owned(),
+        Type::CountOrTable(_) => "number or table".to_owned(),
+        Type::TextOrTable(_) => "string or table".to_owned(),
+        Type::Selections | Type::List(_) | Type::Picks(_) | Type::StreamSteps(_) => {
+            "list of tables".to_owned()
+        }
+        Type::RateOrSteps(_) => "rate in records or bytes, or list of tables".to_owned(),
+    }
+}
+
+#[test]
+fn scenario_keys() {
+    let row = |key: &Key| {
+        let default = match key.if_absent {
+            IfAbsent::Error => "required".to_owned(),
+            IfAbsent::Value(toml) => code(toml),
+            IfAbsent::Described(text) => text.to_owned(),
+        };
+        let meaning = format!("{}. {}", key.meaning, key.note);
+        [code(key.name), values(key.takes), default, meaning.trim_end().to_owned()]
+    };
+    let mut body = String::new();
+    for section in tables().chunk_by(|one, next| one.heading == next.heading) {
+        let mut rows: Vec<[String; 4]> = Vec::new();
+        for row in section.iter().flat_map(|keys| keys.own).map(row) {
+            if !rows.contains(&row) {
+                rows.push(row);
+            }
+        }
+        let table = table(["Key", "Value", "Default", "Meaning"], rows.into_iter());
+        body.push_str(&format!("\n## {}\n\n{table}", section[0].heading));
+    }
+    let introduction = "Every key of a scenario file. `tribunal explain KEY` prints one. [Scenario format](../scenario-format.md) explains the\n\
+        [units](../scenario-format.md#units) and how the tables behave, and [Limits](limits.md) lists the largest values.";
+    expect_page("scenario-keys.md", "Scenario keys", introduction, &body);
 }
 
 #[test]
