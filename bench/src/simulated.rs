@@ -25,7 +25,7 @@ impl Simulated {
     #[must_use]
     pub fn boot(plan: &Plan, seed: u64) -> Simulated {
         let recorder = Rc::new(Recorder::new(ClusterView::of(plan), checker::all(plan)));
-        let mut cluster = Cluster::new(plan, seed, &Load::hosts(plan), recorder, None);
+        let mut cluster = Cluster::new(plan, seed, &plan.client_hosts(), recorder, None);
         let load = Load::new(cluster.handle());
         cluster.start_all();
         let deadline = cluster.now().after(Duration::from_secs(60));

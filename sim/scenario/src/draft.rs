@@ -10,7 +10,7 @@ use tribunal_engine::config::Properties;
 use super::bundle::Bundle;
 use super::diagnostic::{Sink, Span};
 use super::matrix::{CHANGEABLE, Matrix};
-use super::plan::{Commit, Origin};
+use super::plan::{Client, Commit, Origin};
 use super::read::Section;
 use super::tree::{self, Kind, Node};
 use super::{Plan, Scenario, include};
@@ -67,8 +67,9 @@ impl Draft {
             given.push((vec!["consumer", &table.name], &table.properties));
             given.extend(table.output.iter().map(|to| (vec!["consumer", &table.name, "to"], &to.properties)));
         }
-        let streams = plan.streams.iter().map(|table| ["stream", table.name.as_str()]);
-        let programs = streams.chain(plan.connectors.iter().map(|table| ["connector", table.name.as_str()]));
+        let programs =
+            plan.clients().filter(|client| matches!(client, Client::Stream(_) | Client::Connector(_)));
+        let programs = programs.map(|client| [client.kind(), client.name()]);
         let programs: Vec<_> = programs.map(|path| (path, of_program(plan, &path.join(".")))).collect();
         given.extend(programs.iter().map(|(path, properties)| (path.to_vec(), properties)));
         for (path, properties) in given {

@@ -8,7 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::plan::{Plan, StreamPlan};
+use super::plan::{Client, Plan, StreamPlan};
 
 /// What a row says.
 struct Row {
@@ -461,17 +461,24 @@ impl Guarantee {
 
     /// The guarantees that a plan can be judged by: those of consumer groups need one, and those of transactions such.
     pub fn of(plan: &Plan) -> impl Iterator<Item = Guarantee> + use<> {
-        let of_streams = |guarantee: Guarantee| match guarantee.row().needs {
-            Needs::FinalResults => plan.streams.iter().any(StreamPlan::has_final_results),
-            Needs::Stores => plan.streams.iter().any(|stream| !stream.changelogs.is_empty()),
-            Needs::Stream | Needs::Output => !plan.streams.is_empty(),
-            _ => guarantee == Guarantee::AtLeastOnceProcessing && !plan.streams.is_empty(),
+        let of_streams = |guarantee: Guarantee| {
+            plan.clients().any(|client| matches!(client, Client::Stream(stream) if guarantee.judges(stream)))
         };
         let judged = Self::ALL
             .iter()
             .copied()
             .filter(|guarantee| guarantee.judges_clients_of(plan) || of_streams(*guarantee));
         judged.collect::<Vec<_>>().into_iter()
+    }
+
+    /// Whether it applies to a stream.
+    fn judges(self, stream: &StreamPlan) -> bool {
+        match self.row().needs {
+            Needs::FinalResults => stream.has_final_results(),
+            Needs::Stores => !stream.changelogs.is_empty(),
+            Needs::Stream | Needs::Output => true,
+            _ => self == Guarantee::AtLeastOnceProcessing,
+        }
     }
 
     /// Whether it applies to a plan, leaving its streams aside.

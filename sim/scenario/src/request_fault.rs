@@ -11,7 +11,7 @@ use tribunal_engine::id::TopicName;
 use tribunal_engine::message::ApiKey;
 
 use super::distribution::Distribution;
-use super::plan::Plan;
+use super::plan::{Client, Plan};
 use super::target::TargetExpr;
 
 /// What a fault does to the requests of clients. The brokers that do it are the fault's targets.
@@ -132,32 +132,22 @@ impl RequestFault {
     pub fn senders(&self, plan: &Plan, key: ApiKey) -> Vec<String> {
         let Some(Api { sender, .. }) = Api::of(key) else { return Vec::new() };
         let is_about = |topic: &TopicName| self.topic.as_ref().is_none_or(|wanted| wanted == topic);
+        let clients = || plan.clients().filter(|client| !matches!(client, Client::Mirror(_)));
         let writes = |table: &str| {
-            matches!(sender, Sender::Writer | Sender::Anybody)
-                && plan.writers().any(|writer| writer.name == table && is_about(writer.topic))
+            let topics = || plan.topics.iter().map(|topic| &topic.name).filter(|topic| is_about(topic));
+            clients().any(|client| client.name() == table && topics().any(|topic| client.writes(topic)))
         };
-        let producers =
-            plan.producers.iter().filter(|table| writes(&table.name)).flat_map(|table| table.hosts());
-        let consumers = plan.consumers.iter().filter(|table| {
-            let reads = matches!(sender, Sender::Reader | Sender::Anybody)
-                || *sender == Sender::Member && table.group.is_some();
-            reads && table.topics.iter().any(is_about) || writes(&table.name)
-        });
-        let streams = plan.streams.iter().filter(|stream| match sender {
-            Sender::Writer => stream.outputs().any(is_about),
-            Sender::Member => stream.inputs().any(is_about),
-            Sender::Reader => stream.inputs().chain(&stream.changelogs).any(is_about),
-            Sender::Anybody => stream.topics().any(is_about),
-        });
-        let connectors = plan.connectors.iter().filter(|connector| {
-            matches!(sender, Sender::Writer | Sender::Anybody)
-                && plan.topics.iter().any(|topic| connector.writes(&topic.name) && is_about(&topic.name))
-        });
-        producers
-            .chain(connectors.map(|connector| connector.worker_host()))
-            .chain(consumers.flat_map(|table| table.hosts()))
-            .chain(streams.flat_map(|stream| stream.hosts()))
-            .collect()
+        let sends = |client: &Client<'_>| {
+            let reads = client.inputs().into_iter().any(is_about);
+            let restores = matches!(client, Client::Stream(stream) if stream.changelogs.iter().any(is_about));
+            match sender {
+                Sender::Writer => writes(client.name()),
+                Sender::Member => reads && client.has_members(),
+                Sender::Reader => reads || restores,
+                Sender::Anybody => reads || writes(client.name()),
+            }
+        };
+        clients().filter(sends).flat_map(Client::kafka_hosts).collect()
     }
 }
 

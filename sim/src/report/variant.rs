@@ -45,11 +45,7 @@ pub(super) fn variant(scenario: &Scenario, result: &VariantResult) -> Variant {
 fn same_but_for_faults(one: &Plan, other: &Plan) -> bool {
     one.cluster == other.cluster
         && one.topics == other.topics
-        && one.producers == other.producers
-        && one.consumers == other.consumers
-        && one.streams == other.streams
-        && one.connectors == other.connectors
-        && one.sites.mirrors == other.sites.mirrors
+        && one.clients().eq(other.clients())
         && one.sites.others.len() == other.sites.others.len()
         && one
             .sites

@@ -68,7 +68,7 @@ impl Ended {
 impl<'a> Run<'a> {
     pub(super) fn new(plan: &'a Plan, seed: u64, options: RunOptions, kept_log_bytes: u64) -> Run<'a> {
         let recorder = Rc::new(Recorder::new(ClusterView::of(plan), checker::all(plan)));
-        let cluster = Cluster::new(plan, seed, &Load::hosts(plan), recorder, options.trace);
+        let cluster = Cluster::new(plan, seed, &plan.client_hosts(), recorder, options.trace);
         Run { site: Site::new(plan, &cluster), seed, cluster, kept_log_bytes }
     }
 
@@ -383,11 +383,8 @@ impl<'a> Run<'a> {
 
 /// Whether a group of the plan does not have all its members.
 fn lacks_members(view: &ClusterView, plan: &Plan) -> bool {
-    let groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
-    let groups = groups.map(|group| (group.members, group.id.as_str()));
-    let groups =
-        groups.chain(plan.streams.iter().filter_map(|stream| Some((stream.instances, stream.group()?))));
-    let mut known = groups.map(|(members, id)| (members as usize, view.groups.get(id)));
+    let mut known =
+        plan.clients().filter_map(|client| Some((client.count() as usize, view.groups.get(client.group()?))));
     known.any(|(members, group)| group.is_none_or(|group| group.members.len() < members))
 }
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 use tribunal_engine::config::{
     BrokerConfig, ConsumerConfig, ProducerConfig, Properties, Scope, TopicConfig, librdkafka,
 };
-use tribunal_streams::{Config, ProcessingGuarantee};
+use tribunal_streams::ProcessingGuarantee;
 
-use super::{Commit, Plan, StreamPlan};
+use super::{Commit, Plan};
 
 /// One setting, everywhere it applies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -193,17 +193,6 @@ impl Plan {
             }
         }
         Some(())
-    }
-
-    /// Changes the settings of every stream that accepts the change. A function has settings of its own.
-    fn change_streams(&mut self, change: impl Fn(&mut Config)) {
-        for stream in self.streams.iter_mut().filter(|stream| stream.group().is_some()) {
-            let mut config = stream.config.clone();
-            change(&mut config);
-            if let (Ok(()), (Ok(consumer), Ok(producer))) = (config.check(), StreamPlan::clients(&config)) {
-                (stream.config, stream.consumer, stream.producer) = (config, consumer, producer);
-            }
-        }
     }
 
     pub(super) fn read_topics(&mut self) -> Option<()> {

@@ -12,6 +12,8 @@ use super::Plan;
 
 /// How long a dead connection can last, at the worker and then at the database.
 const DEAD_CONNECTION: Duration = Duration::from_secs(120);
+/// With longer intervals between offset flushes, a run is undecided unless `settle` is stated.
+const CONNECTOR_WAIT_MAX: Duration = Duration::from_secs(1800);
 
 /// `[connector.NAME]` and the `[database.NAME]` that it captures.
 #[derive(Clone, PartialEq, Debug)]
@@ -95,5 +97,11 @@ impl Plan {
     #[must_use]
     pub fn connector(&self, name: &str) -> Option<&ConnectorPlan> {
         self.connectors.iter().find(|connector| connector.name == name)
+    }
+
+    /// A connector may need its time to confirm once to capture the last change, and once more to confirm it.
+    pub(super) fn time_for_connectors(&self) -> Duration {
+        let longest = self.connectors.iter().map(ConnectorPlan::time_to_confirm).max().unwrap_or_default();
+        longest.min(CONNECTOR_WAIT_MAX) * 2
     }
 }

@@ -187,19 +187,19 @@ impl ConsumerPlan {
         let number = self.hosts().iter().position(|one| one == host)?;
         Some(format!("{name}-{number}"))
     }
-
-    /// Of its hosts, those that have no process until a fault adds the member.
-    #[must_use]
-    pub fn late_hosts(&self) -> Vec<String> {
-        let first = self.group.as_ref().map_or(u32::MAX, |group| group.members);
-        self.hosts().into_iter().skip(usize::try_from(first).unwrap_or(usize::MAX)).collect()
-    }
 }
 
 /// Name of the host of a group's member; `table` is the name of its consumer table, members count from 0.
 #[must_use]
 pub fn member_host(table: &str, number: u32) -> String {
     format!("{table}-{number}")
+}
+
+/// Whether a host is named after a table, with a number.
+#[must_use]
+pub fn is_client_of(table: &str, host: &str) -> bool {
+    let number = host.strip_prefix(table).and_then(|rest| rest.strip_prefix('-'));
+    number.is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
 /// A consumer group.

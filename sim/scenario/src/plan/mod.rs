@@ -5,6 +5,7 @@
 
 mod altered;
 mod change;
+mod clients;
 mod connector;
 mod content;
 mod fault;
@@ -23,13 +24,14 @@ use std::time::Duration;
 
 pub use altered::{Alteration, Altered, Tolerance, UNCHANGEABLE, restarted_with};
 pub use change::Change;
+pub use clients::Client;
 pub use connector::{ConnectorPlan, database_host, worker_host};
 pub(crate) use content::mean_value_bytes;
 pub use content::{HEADER_HEAD_BYTES, TOMBSTONE_HEADER, VALUE_MAGIC, id_in_value, text_of_value};
 pub use fault::{FaultPlan, Injection, Moment, Trigger, late_brokers};
 pub use load::{
     Commit, ConsumerPlan, Disorder, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
-    config_of_writer, member_host,
+    config_of_writer, is_client_of, member_host,
 };
 pub use network::{Network, SMALL_WINDOWS_ONLY, TURMOIL_HOSTS_MAX, socket_buffer};
 pub use pace::{Pace, RateCurve, RateStep};
@@ -148,7 +150,7 @@ impl Plan {
         late_brokers(&self.faults)
     }
 
-    /// Every kind of client that writes.
+    /// The producers, and the groups that write: those of [`Plan::clients`] whose records are known one by one.
     pub fn writers(&self) -> impl Iterator<Item = Writer<'_>> {
         let producers = self.producers.iter().map(|table| Writer {
             name: &table.name,

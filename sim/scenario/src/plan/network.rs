@@ -70,11 +70,7 @@ impl Plan {
         let mut nodes: Vec<_> = self.cluster.broker_ids().chain(self.cluster.controller_ids()).collect();
         nodes.sort_unstable();
         nodes.dedup();
-        let producers: usize = self.producers.iter().map(|table| table.count as usize).sum();
-        let consumers: usize = self.consumers.iter().map(|table| table.hosts().len()).sum();
-        let instances: usize = self.streams.iter().map(|table| table.hosts().len()).sum();
-        let instances = instances + self.connectors.iter().map(|table| table.hosts().len()).sum::<usize>();
-        nodes.len() + producers + consumers + instances + self.sites.hosts().count()
+        nodes.len() + self.client_hosts().len()
     }
 
     /// How long after the load its records may still be on their way to leaders and followers, if they are more than one window in

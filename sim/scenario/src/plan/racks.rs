@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::NodeId;
 
-use super::{ClusterPlan, ConnectorPlan, Mode, Plan};
+use super::{Client, ClusterPlan, Mode, Plan};
 use crate::distribution::Distribution;
 
 /// The racks of a cluster. Each list is dealt out in turn, and begins again when it is used up.
@@ -59,16 +59,16 @@ impl ClusterPlan {
 impl Plan {
     /// The host of each client that is in a rack, with that rack.
     pub fn clients_in_racks(&self) -> Vec<(String, &str)> {
-        let producers = self.producers.iter().map(|table| (&table.name, table.hosts()));
-        let tables = producers.chain(self.consumers.iter().map(|table| (&table.name, table.hosts())));
-        let tables = tables.chain(self.streams.iter().map(|table| (&table.name, table.hosts())));
-        let captures: Vec<String> = self.connectors.iter().flat_map(ConnectorPlan::hosts).collect();
-        let tables = tables.chain(captures.iter().map(|host| (host, vec![host.clone()])));
-        let hosts = tables.flat_map(|(table, hosts)| {
-            hosts.into_iter().enumerate().map(move |(number, host)| (table, number, host))
+        let placed = self.clients().flat_map(|client| {
+            client.hosts().into_iter().enumerate().filter_map(move |(number, host)| {
+                let rack = match client {
+                    Client::Connector(_) => self.cluster.rack_of_client(&host, 0),
+                    Client::Mirror(_) => None,
+                    _ => self.cluster.rack_of_client(client.name(), number),
+                };
+                Some((host, rack?))
+            })
         });
-        hosts
-            .filter_map(|(table, number, host)| Some((host, self.cluster.rack_of_client(table, number)?)))
-            .collect()
+        placed.collect()
     }
 }

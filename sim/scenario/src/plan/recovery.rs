@@ -7,11 +7,9 @@ use std::time::Duration;
 
 use tribunal_engine::config::GroupProtocol;
 
-use super::{ConnectorPlan, ConsumerPlan, Plan, ProducerPlan, StreamPlan};
+use super::{Client, ConsumerPlan, Plan, ProducerPlan, StreamPlan};
 use crate::action::Action;
 
-/// With longer intervals between offset flushes, a run is undecided unless `settle` is stated.
-const CONNECTOR_WAIT_MAX: Duration = Duration::from_secs(1800);
 /// Steps one after the other, each a round trip: elections, metadata, connections, fetches until all is level, a probe.
 const ROUND_TRIPS: u32 = 50;
 /// Time for work and disks.
@@ -33,13 +31,9 @@ impl Plan {
     #[must_use]
     pub fn recovery_time(&self) -> Duration {
         let broker = &self.cluster.config;
-        let requests = self.writers().map(|writer| writer.config.request_timeout);
-        let requests = requests.chain(self.connectors.iter().map(|table| table.producer.request_timeout));
-        let groups = self.consumers.iter().map(|table| self.rejoin_time(table));
-        let groups = groups.chain(self.streams.iter().map(|stream| self.takeover_time(stream)));
         let quorum = broker.quorum.fetch_timeout + broker.quorum.election_timeout;
         let travel = self.cluster.network.latency.max() * 2 * ROUND_TRIPS;
-        let clients = requests.max().unwrap_or_default().max(groups.max().unwrap_or_default());
+        let clients = self.clients().map(|client| self.time_to_resume(client)).max().unwrap_or_default();
         // Meanwhile a leader may wait for a controller that is gone.
         let clients = clients.max(broker.controller_socket_timeout);
         // A client may wait that long before it connects again.
@@ -49,6 +43,18 @@ impl Plan {
         let waits = self.time_for_pauses() + self.time_for_waits() + self.tolerance.wait;
         let backlog = self.time_for_windows().min(Duration::from_secs_f64(WAITS_MAX_SECONDS));
         broker.broker_session_timeout + quorum + clients + backoff + travel + waits + backlog + SLACK
+    }
+
+    /// How long a client may wait for a broker or a member that is gone.
+    fn time_to_resume(&self, client: Client<'_>) -> Duration {
+        let request = client.producer().map(|(config, _)| config.request_timeout).unwrap_or_default();
+        match client {
+            Client::Producer(_) | Client::Connector(_) => request,
+            Client::Consumer(table) => request.max(self.rejoin_time(table)),
+            Client::Stream(table) => self.takeover_time(table),
+            // A run waits for its mirrors after every site has settled.
+            Client::Mirror(_) => Duration::ZERO,
+        }
     }
 
     /// So much of a time that the settings ask for does a run wait. If that is not enough, it is undecided.
@@ -129,8 +135,10 @@ impl Plan {
     /// from time to time. A marker that went to a leader which died is sent again when that request has timed out.
     #[must_use]
     pub fn transactions_end_within(&self) -> Duration {
-        let timeouts = self.writers().map(|writer| writer.config.transaction_timeout);
-        let timeouts = timeouts.chain(self.streams.iter().map(|stream| stream.producer.transaction_timeout));
+        // Workers and mirrors do not write in transactions.
+        let clients =
+            self.clients().filter(|client| !matches!(client, Client::Connector(_) | Client::Mirror(_)));
+        let timeouts = clients.filter_map(Client::producer).map(|(config, _)| config.transaction_timeout);
         let broker = &self.cluster.config;
         let aborted = timeouts.max().unwrap_or_default()
             + broker.transaction.abort_timed_out_interval
@@ -149,25 +157,10 @@ impl Plan {
                     self.recovery_time()
                         + self.time_for_buffers()
                         + self.time_for_new_partitions()
-                        + self.time_for_streams(),
+                        + self.time_for_streams().min(TIMEOUTS_MAX),
                 ) + self.time_for_connectors(),
             ),
         }
-    }
-
-    /// A connector may need that time once to capture the last change, and once more to confirm it.
-    fn time_for_connectors(&self) -> Duration {
-        let longest = self.connectors.iter().map(ConnectorPlan::time_to_confirm).max().unwrap_or_default();
-        longest.min(CONNECTOR_WAIT_MAX) * 2
-    }
-
-    /// Each stream may read the results of the one before.
-    fn time_for_streams(&self) -> Duration {
-        self.streams
-            .iter()
-            .map(StreamPlan::time_for_commits)
-            .fold(Duration::ZERO, Duration::saturating_add)
-            .min(TIMEOUTS_MAX)
     }
 
     /// How long a task may be without an owner: until the session of a dead instance ends, and its transaction is aborted.

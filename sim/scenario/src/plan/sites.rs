@@ -107,7 +107,7 @@ impl Sites {
     }
 
     /// The mirrors that run in this site.
-    pub fn own_mirrors(&self) -> impl Iterator<Item = &MirrorPlan> {
+    pub(super) fn own_mirrors(&self) -> impl Iterator<Item = &MirrorPlan> {
         self.mirrors.iter().filter(|mirror| mirror.site == self.own)
     }
 
@@ -116,11 +116,9 @@ impl Sites {
         self.fail_overs.iter().filter(|table| table.to == self.own)
     }
 
-    /// The hosts in this site besides those of its producers and consumers.
-    pub fn hosts(&self) -> impl Iterator<Item = String> {
-        let groups =
-            self.arrivals().filter(|table| table.group.is_some()).flat_map(|table| table.hosts.clone());
-        self.own_mirrors().map(MirrorPlan::host).chain(groups)
+    /// The hosts of the groups among them. Producers that fail over are clients of both sites.
+    pub fn guest_hosts(&self) -> impl Iterator<Item = String> {
+        self.arrivals().filter(|table| table.group.is_some()).flat_map(|table| table.hosts.clone())
     }
 
     /// The longest round trip between two sites.

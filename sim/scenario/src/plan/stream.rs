@@ -8,7 +8,7 @@ use tribunal_engine::time::Duration;
 use tribunal_stream_model::Program;
 use tribunal_streams::{Config, ProcessingGuarantee, RawRecord};
 
-use super::{Plan, TopicPlan, member_host};
+use super::{Plan, member_host};
 
 type Checked<T> = Result<T, Vec<ConfigError>>;
 
@@ -65,12 +65,6 @@ impl StreamPlan {
         (0..self.instances + self.added_max).map(|number| member_host(&self.name, number)).collect()
     }
 
-    /// Of its hosts, those that have no process until a fault adds the instance.
-    #[must_use]
-    pub fn late_hosts(&self) -> Vec<String> {
-        self.hosts().split_off(self.instances as usize)
-    }
-
     /// The id of its consumer group, unless it is a function with clients of its own.
     #[must_use]
     pub fn group(&self) -> Option<&str> {
@@ -106,7 +100,7 @@ impl StreamPlan {
     }
 
     /// How long its input may take to be committed in every stage.
-    pub(super) fn time_for_commits(&self) -> Duration {
+    fn time_for_commits(&self) -> Duration {
         let stages = u32::try_from(self.repartitions.len() + 1).unwrap_or(u32::MAX);
         let idle = self.config.task_idle_max.unwrap_or_default();
         (self.config.effective_commit_interval().saturating_add(idle).saturating_add(self.producer.linger))
@@ -129,19 +123,25 @@ impl StreamPlan {
 }
 
 impl Plan {
-    /// The topics whose records come from producers and groups, and are known one by one.
-    pub fn topics_of_load(&self) -> impl Iterator<Item = &TopicPlan> {
-        let is_owned = |topic: &TopicName| {
-            self.streams.iter().any(|stream| stream.owns(topic))
-                || self.connectors.iter().any(|connector| connector.writes(topic))
-                || self.sites.mirrored.contains(topic)
-        };
-        self.topics.iter().filter(move |topic| !is_owned(&topic.name))
-    }
-
     /// The application of a table.
     #[must_use]
     pub fn stream(&self, name: &str) -> Option<&StreamPlan> {
         self.streams.iter().find(|stream| stream.name == name)
+    }
+
+    /// How long streams may take to commit their input. Each may read the results of the one before.
+    pub(super) fn time_for_streams(&self) -> Duration {
+        self.streams.iter().map(StreamPlan::time_for_commits).fold(Duration::ZERO, Duration::saturating_add)
+    }
+
+    /// Changes the settings of every stream that accepts the change. A function has settings of its own.
+    pub(super) fn change_streams(&mut self, change: impl Fn(&mut Config)) {
+        for stream in self.streams.iter_mut().filter(|stream| stream.group().is_some()) {
+            let mut config = stream.config.clone();
+            change(&mut config);
+            if let (Ok(()), (Ok(consumer), Ok(producer))) = (config.check(), StreamPlan::clients(&config)) {
+                (stream.config, stream.consumer, stream.producer) = (config, consumer, producer);
+            }
+        }
     }
 }

@@ -13,14 +13,8 @@ use crate::tree::shorten;
 pub(super) fn check(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load) {
     let mut taken: BTreeMap<String, String> = BTreeMap::new();
     taken.insert(OPERATOR.to_owned(), "Tribunal's own clients".to_owned());
-    let producers =
-        load.producers.iter().map(|producer| ("producer", producer.name.as_str(), producer.hosts()));
-    let consumers =
-        load.consumers.iter().map(|consumer| ("consumer", consumer.name.as_str(), consumer.hosts()));
-    let streams = load.streams.iter().map(|stream| ("stream", stream.name.as_str(), stream.hosts()));
-    let connectors =
-        load.connectors.iter().map(|connector| ("connector", connector.name.as_str(), connector.hosts()));
-    for (kind, name, hosts) in producers.chain(consumers).chain(streams).chain(connectors) {
+    for client in load.clients() {
+        let (kind, name, hosts) = (client.kind(), client.name(), client.hosts());
         let clash = hosts.iter().find_map(|host| {
             let owner = taken.get(host).cloned();
             let owner = owner.or_else(|| is_node(host).then(|| "the cluster".to_owned()));

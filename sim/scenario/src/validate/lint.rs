@@ -12,15 +12,15 @@ use tribunal_engine::time::Duration;
 use super::Marks;
 use crate::codes;
 use crate::diagnostic::{Sink, Span, TextProblem};
-use crate::plan::{Owner, Plan, Stops, TopicPlan};
+use crate::plan::{Client, Owner, Plan, Stops, TopicPlan};
 
 pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
-    let is_idle = |plan: &Plan| {
-        plan.producers.is_empty()
-            && plan.connectors.is_empty()
-            && plan.streams.iter().all(|stream| stream.input.is_empty())
+    let makes_records = |client: Client<'_>| match client {
+        Client::Producer(_) | Client::Connector(_) => true,
+        Client::Stream(stream) => !stream.input.is_empty(),
+        Client::Consumer(_) | Client::Mirror(_) => false,
     };
-    if !variants.is_empty() && variants.iter().all(|(plan, _)| is_idle(plan)) {
+    if !variants.is_empty() && !variants.iter().any(|(plan, _)| plan.clients().any(makes_records)) {
         let problem = TextProblem::new(codes::NO_LOAD, 0..0, "the scenario has no producer")
             .label("nothing is written");
         sink.push(Span::default(), problem.help("add a table like: [producer.p] with topic and rate"));
@@ -222,10 +222,9 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         }
     }
     let transaction = &plan.cluster.config.transaction;
-    let table = |name: &str| mark_of(plan, name);
-    let writers = plan.writers().map(|writer| (table(writer.name), writer.config));
-    let writers = writers
-        .chain(plan.streams.iter().map(|stream| (format!("stream.{}", stream.name), &stream.producer)));
+    let mark = |client: Client<'_>| format!("{}.{}", client.kind(), client.name());
+    let writers = plan.clients().filter(|client| !matches!(client, Client::Connector(_) | Client::Mirror(_)));
+    let writers = writers.filter_map(|client| Some((mark(client), client.producer()?.0)));
     for (mark, config) in writers.filter(|(_, config)| config.transactional_id.is_some()) {
         let (timeout, max) = (config.transaction_timeout.as_millis(), transaction.max_timeout_ms);
         if timeout == 0 || timeout > u128::try_from(max).unwrap_or(0) {
@@ -242,11 +241,8 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         }
     }
     let group = &plan.cluster.config.group;
-    let groups = plan.consumers.iter().filter(|consumer| consumer.group.is_some());
-    let groups = groups.map(|consumer| (format!("consumer.{}", consumer.name), &consumer.config));
-    for (mark, config) in
-        groups.chain(plan.streams.iter().map(|stream| (format!("stream.{}", stream.name), &stream.consumer)))
-    {
+    let groups = plan.clients().filter(|client| client.has_members());
+    for (mark, config) in groups.filter_map(|client| Some((mark(client), client.consumer()?.0))) {
         let membership = config.membership.as_ref();
         let classic = membership.filter(|membership| membership.group_protocol == GroupProtocol::Classic);
         let sessions = group.min_session_timeout..=group.max_session_timeout;
@@ -276,12 +272,8 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
 
 fn unused(sink: &mut Sink<'_>, variants: &[(Plan, Marks)], topic: &TopicPlan, marks: &Marks) {
     let name = topic.name.as_str();
-    let used = variants.iter().any(|(plan, _)| {
-        plan.writers().any(|writer| *writer.topic == topic.name)
-            || plan.consumers.iter().any(|consumer| consumer.topics.contains(&topic.name))
-            || plan.streams.iter().any(|stream| stream.topics().any(|own| *own == topic.name))
-            || plan.connectors.iter().any(|connector| connector.writes(&topic.name))
-    });
+    let uses = |client: Client<'_>| client.writes(&topic.name) || client.inputs().contains(&&topic.name);
+    let used = variants.iter().any(|(plan, _)| plan.clients().any(uses));
     if let (false, Some(span)) = (used, marks.get(&format!("topic.{name}"))) {
         let message = format!("nothing writes to or reads from `{name}`");
         sink.push(*span, TextProblem::new(codes::UNUSED_TOPIC, 0..0, message).label("unused topic"));

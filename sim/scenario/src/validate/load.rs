@@ -11,7 +11,7 @@ use super::{Marks, check_name, connector, content, database, group, keys, rate, 
 use crate::diagnostic::{Sink, TextProblem, suggest};
 use crate::limits::{CLIENTS_MAX, VALUE_SIZE_MAX};
 use crate::plan::{
-    ClusterPlan, Commit, ConnectorPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan,
+    Client, ClusterPlan, Commit, ConnectorPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan,
     mean_value_bytes,
 };
 use crate::read::Section;
@@ -141,13 +141,10 @@ pub(super) struct Load {
     pub(super) producers: Vec<ProducerPlan>,
     pub(super) consumers: Vec<ConsumerPlan>,
     pub(super) streams: Vec<StreamPlan>,
-    pub(super) stream_names: Vec<String>,
     pub(super) connectors: Vec<ConnectorPlan>,
-    pub(super) connector_names: Vec<String>,
-    pub(super) database_names: Vec<String>,
     pub(super) topic_names: Vec<String>,
-    pub(super) producer_names: Vec<String>,
-    pub(super) consumer_names: Vec<String>,
+    /// The kind and the name of each table of clients, and of each database.
+    pub(super) client_names: Vec<(&'static str, String)>,
     /// Those of the whole file, like the mirrors.
     pub(super) site_names: Vec<String>,
     pub(super) mirror_names: Vec<String>,
@@ -163,31 +160,28 @@ impl Load {
             all.streams.extend(more.streams);
             all.connectors.extend(more.connectors);
             all.topic_names.extend(more.topic_names);
-            all.producer_names.extend(more.producer_names);
-            all.consumer_names.extend(more.consumer_names);
-            all.stream_names.extend(more.stream_names);
-            all.connector_names.extend(more.connector_names);
-            all.database_names.extend(more.database_names);
+            all.client_names.extend(more.client_names);
             all
         };
         loads.cloned().reduce(add).unwrap_or_default()
     }
 
+    /// Notes the name of a table of clients or of a database, before it is read.
+    fn declare(&mut self, sink: &mut Sink<'_>, marks: &mut Marks, kind: &'static str, entry: &Entry) {
+        check_name(sink, entry, &format!("a {kind}"));
+        marks.insert(format!("{kind}.{}", entry.key), entry.key_span);
+        self.client_names.push((kind, entry.key.clone()));
+    }
+
+    /// The clients whose tables could be read. Mirrors are not among them.
+    pub(super) fn clients(&self) -> impl Iterator<Item = Client<'_>> {
+        Client::all(&self.producers, &self.consumers, &self.streams, &self.connectors)
+    }
+
     /// Whether a table has an error, and is left out.
     pub(super) fn lacks_tables(&self) -> bool {
-        let read = self.topics.len()
-            + self.producers.len()
-            + self.consumers.len()
-            + self.streams.len()
-            + self.connectors.len();
-        let named = [
-            &self.topic_names,
-            &self.producer_names,
-            &self.consumer_names,
-            &self.stream_names,
-            &self.connector_names,
-        ];
-        read < named.map(Vec::len).iter().sum()
+        let named = self.client_names.iter().filter(|(kind, _)| *kind != "database").count();
+        self.topics.len() + self.clients().count() < self.topic_names.len() + named
     }
 }
 
@@ -201,10 +195,7 @@ pub(super) fn load(
 ) -> Load {
     let mut load = Load::default();
     let [topics, producers, consumers] = ["topic", "producer", "consumer"].map(|key| top.objects(sink, key));
-    let names = |entries: &[&Entry]| entries.iter().map(|entry| entry.key.clone()).collect::<Vec<_>>();
-    load.topic_names = names(&topics);
-    load.producer_names = names(&producers);
-    load.consumer_names = names(&consumers);
+    load.topic_names = topics.iter().map(|entry| entry.key.clone()).collect();
     if ["topic", "database", "connector"].iter().all(|key| top.entry(key).is_none()) {
         let head = crate::diagnostic::Span::default();
         let problem =
@@ -219,16 +210,14 @@ pub(super) fn load(
         load.topics.extend(plan.flatten());
     }
     for entry in producers {
-        check_name(sink, entry, "a producer");
-        marks.insert(format!("producer.{}", entry.key), entry.key_span);
+        load.declare(sink, marks, "producer", entry);
         let plan = with_section("producer", entry, |section| {
             producer(sink, section, entry, &load.topic_names, duration, settings)
         });
         load.producers.extend(plan.flatten());
     }
     for entry in consumers {
-        check_name(sink, entry, "a consumer");
-        marks.insert(format!("consumer.{}", entry.key), entry.key_span);
+        load.declare(sink, marks, "consumer", entry);
         let plan = with_section("consumer", entry, |section| {
             consumer(sink, section, entry, &load.topic_names, settings)
         });
@@ -236,9 +225,7 @@ pub(super) fn load(
     }
     let mut internal = Vec::new();
     for entry in top.objects(sink, "stream") {
-        check_name(sink, entry, "a stream");
-        marks.insert(format!("stream.{}", entry.key), entry.key_span);
-        load.stream_names.push(entry.key.clone());
+        load.declare(sink, marks, "stream", entry);
         let plan = with_section("stream", entry, |section| {
             stream::stream(sink, section, &entry.key, (cluster.as_ref(), &load), settings)
         });
@@ -264,18 +251,14 @@ fn connectors(
 ) {
     let mut databases = Vec::new();
     for entry in top.objects(sink, "database") {
-        check_name(sink, entry, "a database");
-        marks.insert(format!("database.{}", entry.key), entry.key_span);
-        load.database_names.push(entry.key.clone());
+        load.declare(sink, marks, "database", entry);
         databases.push((
             entry.key.clone(),
             with_section("database", entry, |section| database::workload(sink, section)).flatten(),
         ));
     }
     for entry in top.objects(sink, "connector") {
-        check_name(sink, entry, "a connector");
-        marks.insert(format!("connector.{}", entry.key), entry.key_span);
-        load.connector_names.push(entry.key.clone());
+        load.declare(sink, marks, "connector", entry);
         let plan = with_section("connector", entry, |section| {
             connector::connector(
                 sink,

@@ -5,7 +5,7 @@ use crate::codes;
 use crate::diagnostic::{Sink, TextProblem, suggest};
 use crate::distribution::Distribution;
 use crate::limits::{BROKERS_MAX, NAME_MAX};
-use crate::plan::{ClusterPlan, Mode, Racks};
+use crate::plan::{Client, ClusterPlan, Mode, Racks};
 use crate::read::Section;
 use crate::tree::{Node, shorten};
 
@@ -116,12 +116,18 @@ fn list(
 /// Places the clients whose table has `rack`. Without it, a consumer is in the rack that its `client.rack` names.
 pub(super) fn of_clients(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load, cluster: &mut ClusterPlan) {
     let known: Vec<String> = cluster.racks.iter().flat_map(Racks::names).map(str::to_owned).collect();
-    let producers = load.producers.iter().map(|table| ("producer", &table.name, None));
-    let consumers =
-        load.consumers.iter().map(|table| ("consumer", &table.name, table.properties.get("client.rack")));
-    let streams =
-        load.streams.iter().map(|table| ("stream", &table.name, table.config.consumer.get("client.rack")));
-    for (kind, name, client_rack) in producers.chain(consumers).chain(streams) {
+    let tables = load.clients().flat_map(|client| match client {
+        // A database and its connector may have the same name, so these are known by their hosts.
+        Client::Connector(one) => vec![
+            (client.kind(), client.name(), one.worker_host(), None),
+            ("database", &one.database, one.database_host(), None),
+        ],
+        _ => {
+            let client_rack = client.consumer().and_then(|(_, given)| given.get("client.rack"));
+            vec![(client.kind(), client.name(), client.name().to_owned(), client_rack)]
+        }
+    });
+    for (kind, name, known_as, client_rack) in tables {
         let Some(entry) = top.node(kind).and_then(Node::table).and_then(|tables| tables.get(name)) else {
             continue;
         };
@@ -143,22 +149,7 @@ pub(super) fn of_clients(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load, cl
             );
         }
         if let Some(all) = cluster.racks.as_mut().filter(|_| !racks.is_empty()) {
-            all.clients.insert(name.clone(), racks);
-        }
-    }
-    // A database and its connector may have the same name, so these are known by their hosts.
-    let hosts = load.connectors.iter().flat_map(|one| {
-        [("connector", &one.name, one.worker_host()), ("database", &one.database, one.database_host())]
-    });
-    for (kind, name, host) in hosts {
-        let Some(rack) =
-            top.node(kind).and_then(|tables| tables.table()?.get(name)?.node.table()?.get("rack"))
-        else {
-            continue;
-        };
-        let racks = named(sink, &rack.node, &format!("{kind}.{name}.rack"), &known);
-        if let Some(all) = cluster.racks.as_mut().filter(|_| !racks.is_empty()) {
-            all.clients.insert(host, racks);
+            all.clients.insert(known_as, racks);
         }
     }
 }

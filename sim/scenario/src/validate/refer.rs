@@ -26,13 +26,9 @@ pub(crate) struct Names<'p> {
     clients: (&'p [ProducerPlan], &'p [ConsumerPlan]),
     topics: &'p [TopicPlan],
     topic_names: Vec<&'p str>,
-    producers: Vec<&'p str>,
-    consumers: Vec<&'p str>,
-    streams: Vec<&'p str>,
-    connectors: Vec<&'p str>,
-    databases: Vec<&'p str>,
+    /// The kind and the name of each table of clients, and of each database.
+    tables: Vec<(&'static str, &'p str)>,
     sites: &'p [String],
-    mirrors: Vec<&'p str>,
     /// Of the consumers, those without a group; one that could not be read may have one.
     alone: Vec<&'p str>,
 }
@@ -45,24 +41,21 @@ fn without_group(consumers: &[ConsumerPlan]) -> Vec<&str> {
 
 impl<'p> Names<'p> {
     pub(super) fn of(cluster: Option<&'p ClusterPlan>, load: &'p Load, grown: BTreeMap<String, i32>) -> Self {
-        let texts = |names: &'p [String]| names.iter().map(String::as_str).collect();
+        let clients = load.client_names.iter().map(|(kind, name)| (*kind, name.as_str()));
+        let mirrors = load.mirror_names.iter().map(|name| ("mirror", name.as_str()));
         Names {
             cluster,
             grown,
             clients: (&load.producers, &load.consumers),
             topics: &load.topics,
-            topic_names: texts(&load.topic_names),
-            producers: texts(&load.producer_names),
-            consumers: texts(&load.consumer_names),
-            streams: texts(&load.stream_names),
-            connectors: texts(&load.connector_names),
-            databases: texts(&load.database_names),
+            topic_names: load.topic_names.iter().map(String::as_str).collect(),
+            tables: clients.chain(mirrors).collect(),
             sites: &load.site_names,
-            mirrors: texts(&load.mirror_names),
             alone: without_group(&load.consumers),
         }
     }
 
+    /// For expectations, which name neither databases nor mirrors.
     fn of_plan(plan: &'p Plan) -> Self {
         Names {
             cluster: Some(&plan.cluster),
@@ -74,13 +67,8 @@ impl<'p> Names<'p> {
             clients: (&plan.producers, &plan.consumers),
             topics: &plan.topics,
             topic_names: plan.topics.iter().map(|topic| topic.name.as_str()).collect(),
-            producers: plan.producers.iter().map(|producer| producer.name.as_str()).collect(),
-            consumers: plan.consumers.iter().map(|consumer| consumer.name.as_str()).collect(),
-            streams: plan.streams.iter().map(|stream| stream.name.as_str()).collect(),
-            connectors: plan.connectors.iter().map(|connector| connector.name.as_str()).collect(),
-            databases: plan.connectors.iter().map(|connector| connector.database.as_str()).collect(),
+            tables: plan.clients().map(|client| (client.kind(), client.name())).collect(),
             sites: &plan.sites.names,
-            mirrors: plan.sites.mirrors.iter().map(|mirror| mirror.name.as_str()).collect(),
             alone: without_group(&plan.consumers),
         }
     }
@@ -109,11 +97,11 @@ impl<'p> Names<'p> {
                 self.check_partition(sink, node, partition)
                     && self.check_follower(sink, node, partition, target)
             }
-            Target::Producer(name) => self.check_name(sink, node, "producer", name, &self.producers),
-            Target::Consumer(name) => self.check_name(sink, node, "consumer", name, &self.consumers),
-            Target::Stream(name) => self.check_name(sink, node, "stream", name, &self.streams),
-            Target::Worker(name) => self.check_name(sink, node, "connector", name, &self.connectors),
-            Target::Database(name) => self.check_name(sink, node, "database", name, &self.databases),
+            Target::Producer(name) => self.check_table(sink, node, "producer", name),
+            Target::Consumer(name) => self.check_table(sink, node, "consumer", name),
+            Target::Stream(name) => self.check_table(sink, node, "stream", name),
+            Target::Worker(name) => self.check_table(sink, node, "connector", name),
+            Target::Database(name) => self.check_table(sink, node, "database", name),
             Target::Site(name) => self.check_name(
                 sink,
                 node,
@@ -121,7 +109,7 @@ impl<'p> Names<'p> {
                 name,
                 &self.sites.iter().map(String::as_str).collect::<Vec<_>>(),
             ),
-            Target::Mirror(name) => self.check_name(sink, node, "mirror", name, &self.mirrors),
+            Target::Mirror(name) => self.check_table(sink, node, "mirror", name),
             Target::OneController(number) => self.check_controller(sink, node, *number),
             Target::Rack(name) => self.cluster.is_none_or(|cluster| {
                 self.check_name(
@@ -153,10 +141,10 @@ impl<'p> Names<'p> {
                 self.check_target(sink, node, a) & self.check_target(sink, node, b)
             }
             Target::Coordinator(name) => {
-                self.streams.contains(&name.as_str()) || self.check_group(sink, node, name)
+                self.tables.contains(&("stream", name)) || self.check_group(sink, node, name)
             }
             Target::TransactionCoordinator(name) => {
-                let writers: Vec<&str> = self.producers.iter().chain(&self.consumers).copied().collect();
+                let writers = [self.of_kind("producer"), self.of_kind("consumer")].concat();
                 self.check_name(sink, node, "producer", name, &writers)
             }
             Target::Any(set) | Target::Majority(set) => self.check_target(sink, node, set),
@@ -167,7 +155,7 @@ impl<'p> Names<'p> {
 
     /// Notes a name that is no consumer group.
     pub(super) fn check_group(&self, sink: &mut Sink<'_>, node: &Node, name: &str) -> bool {
-        if !self.check_name(sink, node, "consumer", name, &self.consumers) {
+        if !self.check_table(sink, node, "consumer", name) {
             return false;
         }
         let group = self.is_group(name);
@@ -319,6 +307,14 @@ impl<'p> Names<'p> {
         !alone
     }
 
+    fn of_kind(&self, kind: &str) -> Vec<&str> {
+        self.tables.iter().filter(|(own, _)| *own == kind).map(|(_, name)| *name).collect()
+    }
+
+    fn check_table(&self, sink: &mut Sink<'_>, node: &Node, kind: &str, name: &str) -> bool {
+        self.check_name(sink, node, kind, name, &self.of_kind(kind))
+    }
+
     fn check_name(&self, sink: &mut Sink<'_>, node: &Node, what: &str, name: &str, known: &[&str]) -> bool {
         let exists = known.contains(&name);
         if !exists {
@@ -345,13 +341,13 @@ impl<'p> Names<'p> {
             self.check_group(sink, node, group);
         }
         if let Some(connector) = quantity.connector() {
-            self.check_name(sink, node, "connector", connector, &self.connectors);
+            self.check_table(sink, node, "connector", connector);
         }
         if let Some(topic) = quantity.topic() {
             self.check_name(sink, node, "topic", topic, &self.topic_names);
         }
         if let Some(stream) = quantity.stream() {
-            self.check_name(sink, node, "stream", stream, &self.streams);
+            self.check_table(sink, node, "stream", stream);
         }
     }
 }

@@ -3,7 +3,7 @@
 use tribunal_engine::config::{ProducerConfig, Scope, key};
 use tribunal_results::artifact::Advice;
 use tribunal_results::format;
-use tribunal_scenario::plan::Change;
+use tribunal_scenario::plan::{Change, Client};
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::problem::Kind;
@@ -218,10 +218,10 @@ impl Trial<'_> {
             let producers = |plan: &Plan| -> Vec<ProducerConfig> {
                 plan.producers.iter().map(|producer| producer.config.clone()).collect()
             };
+            // Of producers only the settings count, not the load.
+            let is_other = |client: &Client<'_>| !matches!(client, Client::Producer(_));
             producers(variant) == producers(&changed)
-                && variant.consumers == changed.consumers
-                && variant.streams == changed.streams
-                && variant.connectors == changed.connectors
+                && variant.clients().filter(is_other).eq(changed.clients().filter(is_other))
                 && variant.sites.mirrors == changed.sites.mirrors
                 && variant.topics == changed.topics
                 && variant.cluster.config == changed.cluster.config

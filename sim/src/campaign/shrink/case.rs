@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tribunal_results::format;
 use tribunal_scenario::draft::Draft;
-use tribunal_scenario::plan::Origin;
+use tribunal_scenario::plan::{Client, Origin};
 use tribunal_scenario::{Plan, Scenario, codes};
 
 use super::firings::Firing;
@@ -57,8 +57,8 @@ impl Case {
 
     pub(super) fn size(&self, symptom: &Symptom) -> Size {
         let plan = self.plan();
-        let members = plan.consumers.iter().map(|it| it.group.as_ref().map_or(1, |group| group.members));
-        let members = members.chain(plan.streams.iter().map(|it| it.instances));
+        let clients =
+            plan.clients().filter(|client| !matches!(client, Client::Connector(_) | Client::Mirror(_)));
         let is_given = |origin: &Origin| {
             matches!(origin, Origin::File { .. } | Origin::Matrix { .. } | Origin::Library { .. })
         };
@@ -71,7 +71,7 @@ impl Case {
             },
             brokers: plan.cluster.brokers,
             partitions: plan.topics.iter().map(|it| u64::from(it.partitions.unsigned_abs())).sum(),
-            clients: plan.producers.iter().map(|it| it.count).chain(members).map(u64::from).sum(),
+            clients: clients.map(Client::count).map(u64::from).sum(),
             settings: plan
                 .settings
                 .iter()

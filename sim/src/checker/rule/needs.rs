@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::id::{TopicName, TopicPartition};
-use tribunal_scenario::plan::{ConnectorPlan, ConsumerPlan, StreamPlan};
+use tribunal_scenario::plan::{Client, ConnectorPlan, ConsumerPlan, StreamPlan};
 
 use crate::checker::FinishedRun;
 use crate::ledger::Scope;
@@ -38,9 +38,23 @@ impl<'a> Needs<'a> {
         all.collect()
     }
 
+    /// What a table needs for all its work. Producers only write, and a mirror is judged with the ledgers of both its sites.
+    pub(super) fn of(
+        run: &FinishedRun<'a>,
+        client: Client<'a>,
+        writers: &BTreeMap<&str, Needs<'a>>,
+    ) -> Option<Needs<'a>> {
+        match client {
+            Client::Consumer(table) => Some(Needs::of_reader(run, table, writers)),
+            Client::Stream(table) => Some(Needs::of_stream(run, table, writers)),
+            Client::Connector(table) => Some(Needs::of_connector(run, table)),
+            Client::Producer(_) | Client::Mirror(_) => None,
+        }
+    }
+
     /// What a consumer needs: its input, its group, and what it needs to write. If the outcome of transactions decides what it is
     /// given, it also needs what their writers need.
-    pub(super) fn of_reader(
+    fn of_reader(
         run: &FinishedRun<'a>,
         table: &'a ConsumerPlan,
         writers: &BTreeMap<&str, Needs<'a>>,
@@ -60,14 +74,14 @@ impl<'a> Needs<'a> {
     }
 
     /// What a connector needs: its topics, and that of its offsets.
-    pub(super) fn of_connector(run: &FinishedRun<'a>, connector: &ConnectorPlan) -> Needs<'a> {
+    fn of_connector(run: &FinishedRun<'a>, connector: &ConnectorPlan) -> Needs<'a> {
         let topics = run.plan.topics.iter().map(|topic| &topic.name).filter(|topic| connector.writes(topic));
         Needs { topics: topics.collect(), ..Needs::default() }
     }
 
     /// What a stream needs: all its topics and its group. Its transactional ids are random, and those of others decide what it
     /// reads, so any log of transactions may matter.
-    pub(super) fn of_stream(
+    fn of_stream(
         run: &FinishedRun<'a>,
         stream: &'a StreamPlan,
         writers: &BTreeMap<&str, Needs<'a>>,

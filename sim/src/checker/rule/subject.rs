@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_scenario::plan::Client;
 
 use super::needs::Needs;
 use super::{Allowance, Excuse};
@@ -183,24 +184,8 @@ pub(in crate::checker) struct Harms<'a> {
 impl<'a> Harms<'a> {
     fn of(run: &FinishedRun<'a>) -> Harms<'a> {
         let writers = Needs::of_writers(run);
-        let readers = run
-            .plan
-            .consumers
-            .iter()
-            .map(|table| (table.name.as_str(), Needs::of_reader(run, table, &writers)))
-            .chain(
-                run.plan
-                    .streams
-                    .iter()
-                    .map(|stream| (stream.name.as_str(), Needs::of_stream(run, stream, &writers))),
-            )
-            .chain(
-                run.plan
-                    .connectors
-                    .iter()
-                    .map(|connector| (connector.name.as_str(), Needs::of_connector(run, connector))),
-            )
-            .collect();
+        let of = |client: Client<'a>| Some((client.name(), Needs::of(run, client, &writers)?));
+        let readers = run.plan.clients().filter_map(of).collect();
         let mut harms = Harms {
             entries: BTreeMap::new(),
             losses: BTreeMap::new(),

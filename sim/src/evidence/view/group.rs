@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use tribunal_engine::broker::partition_of_group;
-use tribunal_engine::config::{ConsumerConfig, GroupProtocol, OffsetReset};
+use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
+use tribunal_scenario::plan::Client;
 
 use super::PartitionView;
 
@@ -173,7 +174,8 @@ fn lag_behind(position: Offset, end: Offset) -> u64 {
 impl GroupView {
     /// The groups of a plan, by id; nothing is known of them yet.
     pub(super) fn all(plan: &Plan) -> BTreeMap<String, GroupView> {
-        let of = |(table, group, names, config): (&String, &str, Vec<&TopicName>, &ConsumerConfig)| {
+        let of = |client: Client<'_>| {
+            let (group, (config, _), names) = (client.group()?, client.consumer()?, client.inputs());
             let topics = plan.topics.iter().filter(|topic| names.contains(&&topic.name));
             let partitions = topics.flat_map(|topic| {
                 (0..topic.partitions).map(|index| TopicPartition::new(topic.name.as_str(), index))
@@ -182,26 +184,15 @@ impl GroupView {
             let view = GroupView {
                 stored_epoch: (protocol == Some(GroupProtocol::Consumer)).then_some(0),
                 home: Some(partition_of_group(group, plan.cluster.config.group.offsets_topic_num_partitions)),
-                table: table.clone(),
+                table: client.name().to_owned(),
                 partitions: partitions.collect(),
                 topics: names.iter().copied().cloned().collect(),
                 from_start: config.auto_offset_reset == OffsetReset::Earliest,
                 ..GroupView::default()
             };
-            (group.to_owned(), view)
+            Some((group.to_owned(), view))
         };
-        let consumers = plan.consumers.iter().filter_map(|table| {
-            Some((
-                &table.name,
-                table.group.as_ref()?.id.as_str(),
-                table.topics.iter().collect(),
-                &table.config,
-            ))
-        });
-        let streams = plan.streams.iter().filter_map(|table| {
-            Some((&table.name, table.group()?, table.inputs().collect(), &table.consumer))
-        });
-        consumers.chain(streams).map(of).collect()
+        plan.clients().filter_map(of).collect()
     }
 
     /// Records below the high watermarks that the group has not committed. What a group that begins at the end has not

@@ -68,32 +68,30 @@ pub(super) fn needless_rebalance(site: &Watched<'_>) -> Option<String> {
     let (plan, broker) = (site.plan, &site.plan.cluster.config.group);
     let mut injections = plan.faults.iter().flat_map(|fault| &fault.injections);
     let grows = injections.any(|injection| matches!(injection.action, Action::AddPartitions { .. }));
-    let consumers = plan.consumers.iter().map(|table| (&table.name, &table.config));
-    consumers.chain(plan.streams.iter().map(|table| (&table.name, &table.consumer))).find_map(
-        |(name, config)| {
-            let member = config.membership.as_ref()?;
-            let session = match member.group_protocol {
-                GroupProtocol::Classic => member.session_timeout,
-                GroupProtocol::Consumer => broker.consumer_session_timeout,
-            };
-            let refresh = if grows { config.metadata_max_age } else { Duration::ZERO };
-            let patience = recovery_of_clients(plan)
-                + session
-                + member.max_poll_interval
-                + broker.initial_rebalance_delay
-                + refresh;
-            // A group may still be forming when the load begins.
-            let formed = site.run.load().0.after(patience);
-            let mut rebalances = site.run.view.group_of(name)?.rebalances.iter();
-            let needless = rebalances.find(|it| it.began > formed && site.has_settled(it.began, patience))?;
-            Some(format!(
-                "Group {name} began to rebalance at {} ({}), after more than {} without a fault.",
-                moment(needless.began),
-                needless.why,
-                format::time(patience)
-            ))
-        },
-    )
+    plan.clients().filter(|client| client.has_members()).find_map(|client| {
+        let (name, (config, _)) = (client.name(), client.consumer()?);
+        let member = config.membership.as_ref()?;
+        let session = match member.group_protocol {
+            GroupProtocol::Classic => member.session_timeout,
+            GroupProtocol::Consumer => broker.consumer_session_timeout,
+        };
+        let refresh = if grows { config.metadata_max_age } else { Duration::ZERO };
+        let patience = recovery_of_clients(plan)
+            + session
+            + member.max_poll_interval
+            + broker.initial_rebalance_delay
+            + refresh;
+        // A group may still be forming when the load begins.
+        let formed = site.run.load().0.after(patience);
+        let mut rebalances = site.run.view.group_of(name)?.rebalances.iter();
+        let needless = rebalances.find(|it| it.began > formed && site.has_settled(it.began, patience))?;
+        Some(format!(
+            "Group {name} began to rebalance at {} ({}), after more than {} without a fault.",
+            moment(needless.began),
+            needless.why,
+            format::time(patience)
+        ))
+    })
 }
 
 pub(super) fn repeated_truncation(site: &Watched<'_>) -> Option<String> {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::id::NodeId;
 use tribunal_runtime::{HostId, Latency, LineSink, NetworkSettings, RuntimeSettings, Simulation};
 use tribunal_scenario::Plan;
-use tribunal_scenario::plan::Network;
+use tribunal_scenario::plan::{Client, Network};
 
 use super::sites::in_site;
 use super::{OPERATOR, host_name, models};
@@ -68,31 +68,12 @@ impl Machines {
     }
 
     fn set_client_buffers(&mut self, plan: &Plan) {
-        let producers = plan
-            .producers
-            .iter()
-            .map(|table| (table.hosts(), models::client_buffers(Some(&table.properties), None)));
-        let consumers = plan.consumers.iter().map(|table| {
-            let output = table.output.as_ref().map(|output| &output.properties);
-            (table.hosts(), models::client_buffers(output, Some(&table.properties)))
-        });
-        let streams = plan.streams.iter().map(|table| {
-            (
-                table.hosts(),
-                models::client_buffers(Some(&table.config.producer), Some(&table.config.consumer)),
-            )
-        });
-        let workers = plan.connectors.iter().map(|table| {
-            (vec![table.worker_host()], models::client_buffers(Some(&table.worker.producer), None))
-        });
-        let mirrors = plan.sites.own_mirrors().map(|table| {
-            (
-                vec![table.host()],
-                models::client_buffers(Some(&table.flow.worker.producer), Some(&table.flow.consumer)),
-            )
-        });
-        for (names, buffers) in producers.chain(consumers).chain(streams).chain(workers).chain(mirrors) {
-            for host in names.iter().filter_map(|name| self.clients.get(name)) {
+        for client in plan.clients() {
+            let buffers = models::client_buffers(
+                client.producer().map(|(_, given)| given),
+                client.consumer().map(|(_, given)| given),
+            );
+            for host in client.kafka_hosts().iter().filter_map(|name| self.clients.get(name)) {
                 self.simulation.set_socket_buffers(*host, buffers);
             }
         }
@@ -116,19 +97,11 @@ pub(super) fn traffic_between_racks(
 ) -> Option<RackTraffic> {
     plan.cluster.racks.as_ref()?;
     let racks = racks_of(plan, hosts);
-    let hosts_of = |names: Vec<String>| {
-        names.iter().filter_map(|name| clients.get(name).copied()).collect::<BTreeSet<_>>()
-    };
-    let producers = hosts_of(
-        plan.producers
-            .iter()
-            .flat_map(|table| table.hosts())
-            .chain(plan.connectors.iter().flat_map(|table| table.hosts()))
-            .collect(),
-    );
-    let instances = plan.streams.iter().flat_map(|table| table.hosts());
-    let consumers =
-        hosts_of(plan.consumers.iter().flat_map(|table| table.hosts()).chain(instances).collect());
+    let [producers, consumers] = [false, true].map(|reads| {
+        let names =
+            plan.clients().filter(|client| client.consumer().is_some() == reads).flat_map(Client::hosts);
+        names.filter_map(|name| clients.get(&name).copied()).collect::<BTreeSet<_>>()
+    });
     let mut traffic = RackTraffic::default();
     for link in simulation.traffic() {
         if racks.get(&link.from).zip(racks.get(&link.to)).is_some_and(|(from, to)| from != to) {

@@ -42,7 +42,7 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
-use tribunal_scenario::plan::{ConsumerPlan, FIRST_CONTROLLER, OPERATOR, StreamPlan};
+use tribunal_scenario::plan::{Client, FIRST_CONTROLLER, OPERATOR, is_client_of};
 use witness::Witness;
 pub use world::{DiskFault, Host, NetworkFault, World};
 
@@ -62,12 +62,6 @@ const PIECE: Duration = Duration::from_secs(10);
 
 /// Makes the work of a client process, on every boot anew.
 pub type ClientProcess = Rc<dyn Fn(SimPlatform) -> Pin<Box<dyn Future<Output = ()>>>>;
-
-/// Whether a host is named after a table, with a number.
-fn is_client_of(table: &str, host: &str) -> bool {
-    let number = host.strip_prefix(table).and_then(|rest| rest.strip_prefix('-'));
-    number.is_some_and(|number| number.parse::<u32>().is_ok())
-}
 
 /// A running cluster.
 pub struct Cluster {
@@ -150,10 +144,8 @@ impl Cluster {
             client_processes: BTreeMap::new(),
             members: Members::default(),
             late_clients: plan
-                .consumers
-                .iter()
-                .flat_map(ConsumerPlan::late_hosts)
-                .chain(plan.streams.iter().flat_map(StreamPlan::late_hosts))
+                .clients()
+                .flat_map(Client::late_hosts)
                 .chain(plan.sites.arrivals().flat_map(|table| table.hosts.clone()))
                 .collect(),
             ended: Rc::default(),
@@ -249,14 +241,10 @@ impl Cluster {
         self.plan.producers.iter().any(|producer| is_client_of(&producer.name, name))
     }
 
-    /// Whether a member of a group, an instance of a stream, a worker or a mirror runs on the host.
+    /// Whether the process on the host runs until it is asked to stop, like a member of a group.
     fn is_member(&self, name: &str) -> bool {
-        let groups = self.plan.consumers.iter().filter(|consumer| consumer.group.is_some());
-        let mut tables =
-            groups.map(|consumer| &consumer.name).chain(self.plan.streams.iter().map(|stream| &stream.name));
-        tables.any(|table| is_client_of(table, name)) && self.clients.contains_key(name)
-            || self.plan.connectors.iter().any(|connector| connector.worker_host() == name)
-            || self.plan.sites.hosts().any(|host| host == name)
+        self.plan.clients().any(|client| client.stops_when_asked(name))
+            || self.plan.sites.guest_hosts().any(|host| host == name)
     }
 
     /// Lets time pass in pieces: whoever interrupts the process does not wait for an hour in which nothing happens.

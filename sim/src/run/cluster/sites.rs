@@ -24,18 +24,18 @@ pub(super) fn in_site(plan: &Plan, host: &str) -> String {
 }
 
 impl Cluster {
-    /// The first site of a plan, with the others. Each has its hosts of clients and its recorder.
+    /// The first site of a plan, with the others. Each has its recorder.
     pub(in crate::run) fn of_sites(
         plan: &Plan,
         seed: u64,
-        sites: Vec<(Vec<String>, Rc<Recorder>)>,
+        recorders: Vec<Rc<Recorder>>,
         trace: Option<LineSink>,
     ) -> Cluster {
         let mut simulation = machines::simulation(plan, seed, trace);
         let mut clusters = Vec::new();
-        for (site, (clients, recorder)) in plan.each_site().zip(sites) {
+        for (site, recorder) in plan.each_site().zip(recorders) {
             clusters.push(Cluster::on(
-                Machines::add(simulation.share(), site, &clients),
+                Machines::add(simulation.share(), site, &site.client_hosts()),
                 site,
                 seed,
                 recorder,

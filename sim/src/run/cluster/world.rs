@@ -10,7 +10,7 @@ use tribunal_scenario::action::Cut;
 use tribunal_scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use tribunal_scenario::distribution::Distribution;
 use tribunal_scenario::file_loss::{FileLoss, FileLossKind};
-use tribunal_scenario::plan::{ConsumerPlan, OnPowerLoss, StreamPlan};
+use tribunal_scenario::plan::{Client, OnPowerLoss};
 
 use super::sites::direction;
 use super::{Cluster, host_name, models};
@@ -133,10 +133,6 @@ impl Cluster {
         hosts.iter().map(|host| self.host_id(host)).collect()
     }
 
-    fn consumer(&self, name: &str) -> Option<&ConsumerPlan> {
-        self.plan.consumers.iter().find(|consumer| consumer.name == name)
-    }
-
     /// Who keeps a machine down, or starts it, decides when its process comes back.
     fn forget_return(&mut self, host: &Host) {
         if let Host::Node(node) = host {
@@ -217,22 +213,17 @@ impl World for Cluster {
     }
 
     fn members(&self, consumer: &str) -> Vec<Host> {
-        let of_stream = || self.plan.stream(consumer).map(StreamPlan::hosts);
-        let hosts = self.consumer(consumer).map(ConsumerPlan::hosts).or_else(of_stream).unwrap_or_default();
+        let hosts = self.plan.reader(consumer).map(Client::hosts).unwrap_or_default();
         hosts.into_iter().filter(|host| !self.late_clients.contains(host)).map(Host::Client).collect()
     }
 
     fn next_member(&self, consumer: &str) -> Option<Host> {
-        let of_stream = || self.plan.stream(consumer).map(StreamPlan::late_hosts);
-        let late = self.consumer(consumer).map(ConsumerPlan::late_hosts).or_else(of_stream)?;
+        let late = self.plan.reader(consumer)?.late_hosts();
         late.into_iter().find(|host| self.late_clients.contains(host)).map(Host::Client)
     }
 
     fn coordinator(&self, consumer: &str) -> Option<NodeId> {
-        let group = match self.plan.stream(consumer) {
-            Some(stream) => stream.group()?,
-            None => &self.consumer(consumer)?.group.as_ref()?.id,
-        };
+        let group = self.plan.reader(consumer)?.group()?;
         let count = self.plan.cluster.config.group.offsets_topic_num_partitions;
         let partition = TopicPartition {
             topic: TopicName::new(TopicName::CONSUMER_OFFSETS),

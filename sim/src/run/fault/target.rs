@@ -2,7 +2,7 @@
 
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::rng::Rng;
-use tribunal_scenario::plan::{OPERATOR, database_host, mirror_host, worker_host};
+use tribunal_scenario::plan::{OPERATOR, database_host, is_client_of, mirror_host, worker_host};
 use tribunal_scenario::target::{Target, TargetExpr};
 
 use crate::evidence::view::{ClusterView, Committed};
@@ -79,11 +79,7 @@ pub(super) fn resolve_one(target: &Target, world: &impl World, rng: &mut Rng) ->
         Target::Controller => nodes(world.observe(ClusterView::active_controller).into_iter().collect()),
         Target::AllControllers => nodes(world.controllers()),
         Target::AllBrokers => nodes(world.brokers()),
-        Target::Producer(name) => clients(world, |host| {
-            host.strip_prefix(name.as_str())
-                .and_then(|rest| rest.strip_prefix('-'))
-                .is_some_and(|number| number.parse::<u32>().is_ok())
-        }),
+        Target::Producer(name) => clients(world, |host| is_client_of(name, host)),
         Target::Consumer(name) | Target::Stream(name) => world.members(name),
         Target::Worker(name) => vec![Host::Client(worker_host(name))],
         Target::Database(name) => vec![Host::Client(database_host(name))],

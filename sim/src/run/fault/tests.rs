@@ -64,7 +64,7 @@ fn play_knowing(faults: &str, seed: u64, elected: Vec<(TopicPartition, Option<No
         view.take(&ClusterEvent { at: Instant::START, node: None, what: ClusterEventKind::Event(elected) });
     }
     let recorder = Rc::new(Recorder::new(view, Vec::new()));
-    let mut cluster = Cluster::new(&plan, seed, &Load::hosts(&plan), recorder, None);
+    let mut cluster = Cluster::new(&plan, seed, &plan.client_hosts(), recorder, None);
     cluster.start_all();
     let starts = Rc::new(RefCell::new(Vec::new()));
     for name in plan.consumers[0].hosts() {

@@ -43,10 +43,8 @@ impl<'a> Sites<'a> {
         kept_log_bytes: u64,
         function: Option<&Function>,
     ) -> Sites<'a> {
-        let recorded = |site: &Plan| {
-            (Load::hosts(site), Rc::new(Recorder::new(ClusterView::of(site), checker::all(site))))
-        };
-        let cluster = Cluster::of_sites(plan, seed, plan.each_site().map(recorded).collect(), options.trace);
+        let recorder = |site: &Plan| Rc::new(Recorder::new(ClusterView::of(site), checker::all(site)));
+        let cluster = Cluster::of_sites(plan, seed, plan.each_site().map(recorder).collect(), options.trace);
         let site = |plan: &'a Plan| {
             let mut site = Site::new(plan, cluster.of(plan.sites.own));
             site.load = function.into_iter().cloned().fold(site.load, Load::with_function);

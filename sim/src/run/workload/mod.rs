@@ -37,7 +37,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_runtime::{SimHandle, SimPlatform};
 use tribunal_scenario::Plan;
-use tribunal_scenario::plan::{ConnectorPlan, ConsumerPlan, ProducerPlan, StreamPlan, TopicPlan};
+use tribunal_scenario::plan::TopicPlan;
 pub(super) use unlimited::fault_without_load;
 
 use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Send, SendOutcome};
@@ -155,18 +155,6 @@ impl Load {
 
     fn watch_consumer(&self, table: &str, consumer: &Consumer<SimPlatform>) {
         self.sampler.iter().for_each(|sampler| sampler.watch_consumer(table, consumer.metrics_reader()));
-    }
-
-    /// Names of the client hosts of a plan: one for each producing and each consuming client, members of groups too.
-    #[must_use]
-    pub fn hosts(plan: &Plan) -> Vec<String> {
-        let producers = plan.producers.iter().flat_map(ProducerPlan::hosts);
-        let clients = producers.chain(plan.consumers.iter().flat_map(ConsumerPlan::hosts));
-        let clients = clients.chain(plan.streams.iter().flat_map(StreamPlan::hosts));
-        clients
-            .chain(plan.connectors.iter().flat_map(ConnectorPlan::hosts))
-            .chain(plan.sites.hosts())
-            .collect()
     }
 
     /// Starts every client of the plan; producers stop at `stop_at`.

@@ -8,7 +8,9 @@ use std::time::Duration;
 use clap::Args;
 use tribunal_engine::id::TopicName;
 use tribunal_scenario::action::Hardware;
-use tribunal_scenario::plan::{Commit, GroupPlan, Injection, Mode, Origin, Plan, Setting, TransactionPlan};
+use tribunal_scenario::plan::{
+    Client, Commit, GroupPlan, Injection, Mode, Origin, Plan, Setting, TransactionPlan,
+};
 use tribunal_scenario::units::{percent, show};
 use tribunal_scenario::{Scenario, place};
 use tribunal_sim::campaign::CampaignOptions;
@@ -165,57 +167,63 @@ fn draw_cluster(text: &mut String, plan: &Plan) -> std::fmt::Result {
             topic.name, topic.replication
         )?;
     }
-    for producer in &plan.producers {
-        let clients = words::counted(usize::try_from(producer.count).unwrap_or(usize::MAX), "client");
-        let tombstones =
-            (producer.tombstones > 0).then(|| format!(", {} tombstones", percent(producer.tombstones)));
-        let headers = (!producer.headers.is_empty())
-            .then(|| format!(", {}", words::counted(producer.headers.len(), "header")));
-        writeln!(
-            text,
-            "producer     {}: {clients} to {}, {}{}{}{}",
-            producer.name,
-            producer.topic,
-            producer.rate_in_words(),
-            tombstones.unwrap_or_default(),
-            headers.unwrap_or_default(),
-            producer.transaction.map(in_transactions).unwrap_or_default()
-        )?;
-    }
-    for consumer in &plan.consumers {
-        let topics: Vec<&str> = consumer.topics.iter().map(|topic| topic.as_str()).collect();
-        let topics = topics.join(", ");
-        match &consumer.group {
-            None => writeln!(text, "consumer     {}: reads {topics}", consumer.name)?,
-            Some(group) => {
-                let writes = consumer.output.as_ref().map(|output| format!(", writes to {}", output.topic));
-                let writes = writes.unwrap_or_default();
-                writeln!(text, "consumer     {}: {} {topics}{writes}", consumer.name, members(group))?;
+    plan.clients().try_for_each(|client| draw_client(text, client))
+}
+
+fn draw_client(text: &mut String, client: Client<'_>) -> std::fmt::Result {
+    let names = |topics: &[TopicName]| topics.iter().map(TopicName::as_str).collect::<Vec<_>>().join(", ");
+    match client {
+        Client::Producer(producer) => {
+            let clients = words::counted(usize::try_from(producer.count).unwrap_or(usize::MAX), "client");
+            let tombstones =
+                (producer.tombstones > 0).then(|| format!(", {} tombstones", percent(producer.tombstones)));
+            let headers = (!producer.headers.is_empty())
+                .then(|| format!(", {}", words::counted(producer.headers.len(), "header")));
+            writeln!(
+                text,
+                "producer     {}: {clients} to {}, {}{}{}{}",
+                producer.name,
+                producer.topic,
+                producer.rate_in_words(),
+                tombstones.unwrap_or_default(),
+                headers.unwrap_or_default(),
+                producer.transaction.map(in_transactions).unwrap_or_default()
+            )?;
+        }
+        Client::Consumer(consumer) => {
+            let topics = names(&consumer.topics);
+            match &consumer.group {
+                None => writeln!(text, "consumer     {}: reads {topics}", consumer.name)?,
+                Some(group) => {
+                    let writes =
+                        consumer.output.as_ref().map(|output| format!(", writes to {}", output.topic));
+                    let writes = writes.unwrap_or_default();
+                    writeln!(text, "consumer     {}: {} {topics}{writes}", consumer.name, members(group))?;
+                }
             }
         }
-    }
-    for stream in &plan.streams {
-        let names =
-            |topics: &[TopicName]| topics.iter().map(TopicName::as_str).collect::<Vec<_>>().join(", ");
-        let instances = words::counted(stream.instances as usize, "instance");
-        let guarantee = if stream.config.is_exactly_once() { "exactly once" } else { "at least once" };
-        writeln!(
-            text,
-            "stream       {}: {instances}, {guarantee}, reads {}, writes to {}",
-            stream.name,
-            names(&stream.sources),
-            names(&stream.sinks)
-        )?;
-    }
-    for connector in &plan.connectors {
-        let topics: Vec<&str> = connector.topics.iter().map(TopicName::as_str).collect();
-        let (name, flush) = (&connector.name, show(connector.worker.flush_interval));
-        writeln!(
-            text,
-            "connector    {name}: database {} into {}, offsets stored every {flush}",
-            connector.database,
-            topics.join(", ")
-        )?;
+        Client::Stream(stream) => {
+            let instances = words::counted(stream.instances as usize, "instance");
+            let guarantee = if stream.config.is_exactly_once() { "exactly once" } else { "at least once" };
+            writeln!(
+                text,
+                "stream       {}: {instances}, {guarantee}, reads {}, writes to {}",
+                stream.name,
+                names(&stream.sources),
+                names(&stream.sinks)
+            )?;
+        }
+        Client::Connector(connector) => {
+            let (name, flush) = (&connector.name, show(connector.worker.flush_interval));
+            writeln!(
+                text,
+                "connector    {name}: database {} into {}, offsets stored every {flush}",
+                connector.database,
+                names(&connector.topics)
+            )?;
+        }
+        // It is listed with the links between sites.
+        Client::Mirror(_) => {}
     }
     Ok(())
 }

@@ -6,7 +6,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use tribunal_scenario::plan::ProducerPlan;
+use tribunal_scenario::plan::{Client, ProducerPlan};
 use tribunal_scenario::units::show;
 use tribunal_scenario::{Plan, Scenario};
 use tribunal_sim::campaign::CampaignOptions;
@@ -117,9 +117,8 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
         batches += sent.min(BATCHES_MAX * f64::from(producer.count) * load.as_secs_f64());
         bytes += sent * replicas * (value + producer.header_bytes() as f64) * KEPT_OF_VALUE;
     }
-    let members: u32 =
-        plan.consumers.iter().filter_map(|table| table.group.as_ref()).map(|group| group.members).sum();
-    let members = members + plan.streams.iter().map(|stream| stream.instances).sum::<u32>();
+    // Connectors and mirrors are left out.
+    let members: u32 = plan.clients().filter(|client| client.has_members()).map(Client::count).sum();
     let partitions: i32 = plan.topics.iter().map(|topic| topic.partitions).sum();
     let nodes = f64::from(plan.cluster.brokers) + f64::from(plan.cluster.controllers);
     let each_second = OF_NODE.mul_f64(nodes)

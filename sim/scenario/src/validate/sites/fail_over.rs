@@ -131,7 +131,7 @@ fn producer(
         load.topic_names.push(topic.name.to_string());
     }
     let hosts = producer.hosts();
-    load.producer_names.push(producer.name.clone());
+    load.client_names.push(("producer", producer.name.clone()));
     load.producers.push(producer);
     Ok(Some(FailOver { table: table.to_owned(), from, to, group: None, hosts }))
 }

@@ -116,27 +116,18 @@ impl Finder<'_> {
     }
 
     fn site_of(&self, kind: &str, name: &str) -> Option<usize> {
-        let has = |site: &Site| {
-            let load = &site.load;
-            let lists: &[&Vec<String>] = match kind {
-                "topic" => &[&load.topic_names],
-                "producer" => &[&load.producer_names],
-                "consumer" => &[&load.consumer_names],
-                "stream" => &[&load.stream_names],
-                "database" => &[&load.database_names],
-                "worker" => &[&load.connector_names],
-                "coordinator" | "transaction-coordinator" => {
-                    &[&load.producer_names, &load.consumer_names, &load.stream_names]
-                }
-                _ => &[],
-            };
-            let has_rack = || {
-                site.cluster
-                    .as_ref()
-                    .and_then(|cluster| cluster.racks.as_ref())
-                    .is_some_and(|racks| racks.names().contains(&name))
-            };
-            lists.iter().copied().flatten().any(|known| known == name) || kind == "rack" && has_rack()
+        let is_meant = |table: &str| match kind {
+            "worker" => table == "connector",
+            "connector" => false,
+            "coordinator" | "transaction-coordinator" => ["producer", "consumer", "stream"].contains(&table),
+            _ => table == kind,
+        };
+        let has = |Site { load, cluster, .. }: &Site| match kind {
+            "topic" => load.topic_names.iter().any(|known| known == name),
+            "rack" => {
+                cluster.iter().flat_map(|cluster| &cluster.racks).any(|racks| racks.names().contains(&name))
+            }
+            _ => load.client_names.iter().any(|(table, known)| is_meant(table) && known == name),
         };
         match kind {
             "site" => self.names.iter().position(|known| known == name),
