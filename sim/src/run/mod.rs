@@ -12,7 +12,6 @@ pub mod fault;
 mod outcome;
 mod phases;
 mod sites;
-mod streams;
 pub mod workload;
 
 use std::sync::atomic::{AtomicBool, Ordering};

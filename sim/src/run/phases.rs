@@ -12,21 +12,17 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_scenario::Plan;
 
 use super::convergence::Convergence;
-use super::{FaultRecord, RunOptions, RunOutcome, streams};
+use super::{FaultRecord, RunOptions, RunOutcome};
 use crate::checker::{self, Checker, Pending, Recovery};
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{ClusterEventKind, ClusterView, GroupView, Phase};
 use crate::ledger::Evidence;
 use crate::run::cluster::{Cluster, Recorder};
 use crate::run::fault::Schedule;
-use crate::run::workload::{self, Load, Progress};
+use crate::run::workload::{self, FINAL_READ, Load};
 
 /// A cluster that is not ready by then never will be, unless recovery may take longer with its settings.
 const BOOT_MAX: Duration = Duration::from_secs(60);
-/// The fresh consumers of the final read have so long, and more while they get further: a long log on a far link takes its time.
-const FINAL_READ: Duration = Duration::from_secs(60);
-/// One that has not got further for so long is stuck. It is more than their `request.timeout.ms`.
-const STUCK: Duration = Duration::from_secs(40);
 
 pub(super) struct Run<'a> {
     pub(super) site: Site<'a>,
@@ -101,18 +97,16 @@ impl<'a> Run<'a> {
         let plan = altered.as_deref().unwrap_or(self.site.plan);
         let healed = self.cluster.now();
         let recovery = self.settle(schedule, plan);
-        let is_quiet = streams::wait_for_functions(&mut self.cluster, plan);
+        let load = self.site.load.clone();
+        load.workloads().for_each(|workload| workload.after_settle(&load, &mut self.cluster, plan, healed));
         let traffic = self.cluster.traffic_between_racks().zip(at_boot);
         self.site.between_racks = traffic.map(|(now, before)| now.with(before, u64::saturating_sub));
-        self.site.load.note_connectors(&self.cluster, plan, healed);
         self.enter(Phase::FinalRead);
         if matches!(recovery, Recovery::Pending(_)) {
             self.wait_for_leaders(healed);
         }
-        let reading = workload::read_everything(&self.site.load, &mut self.cluster, plan);
-        self.wait_for(&reading, FINAL_READ);
-        let asking = workload::committed_offsets(&self.site.load, &mut self.cluster, plan);
-        self.wait_for(&asking, FINAL_READ);
+        workload::read_everything(&load, &mut self.cluster, plan).wait(&mut self.cluster, FINAL_READ);
+        workload::committed_offsets(&load, &mut self.cluster, plan).wait(&mut self.cluster, FINAL_READ);
         if self.site.plan.has_transactions()
             || self.site.plan.consumers.iter().any(|table| table.output.is_some())
         {
@@ -120,35 +114,10 @@ impl<'a> Run<'a> {
             let within = self.site.plan.transactions_end_within();
             let is_back = !matches!(recovery, Recovery::Pending(_));
             let patience = if is_back { within } else { self.site.plan.bearable(within) } + FINAL_READ;
-            let reading = workload::read_committed(&self.site.load, &mut self.cluster, plan);
-            self.wait_for(&reading, patience);
+            workload::read_committed(&load, &mut self.cluster, plan).wait(&mut self.cluster, patience);
         }
-        self.read_streams(plan, is_quiet);
-        for connector in &plan.connectors {
-            let reading = workload::read_connector(&self.site.load, &mut self.cluster, plan, connector);
-            self.wait_for(&reading, FINAL_READ);
-        }
+        load.workloads().for_each(|workload| workload.final_read(&load, &mut self.cluster, plan));
         recovery
-    }
-
-    /// Stops the instances of streams, so that offsets, results and state are of one moment, and reads them.
-    fn read_streams(&mut self, plan: &Plan, is_quiet: bool) {
-        if plan.streams.is_empty() {
-            return;
-        }
-        self.site.load.stop_streams(&self.cluster, plan, is_quiet);
-        let (load, patience) =
-            (self.site.load.clone(), plan.bearable(plan.transactions_end_within()) + FINAL_READ);
-        let deadline = self.cluster.now().after(patience);
-        if self
-            .cluster
-            .run_while(deadline, |_| plan.streams.iter().any(|stream| load.runs_stream(&stream.name)))
-        {
-            for stream in &plan.streams {
-                let reading = workload::read_stream(&load, &mut self.cluster, plan, stream);
-                self.wait_for(&reading, patience);
-            }
-        }
     }
 
     /// After a short time to settle, a leader may not have heard that it was deposed. Whoever read from it would miss records that
@@ -157,17 +126,6 @@ impl<'a> Run<'a> {
         let deadline = healed.after(self.site.plan.bearable(self.site.plan.recovery_time()));
         let mut convergence = Convergence::default();
         self.cluster.run_while(deadline, |cluster| convergence.is_disputed(&cluster.recorder().view()));
-    }
-
-    /// Until the task is done, or stuck after it has had so much time.
-    pub(super) fn wait_for(&mut self, task: &Progress, time: Duration) {
-        let mut deadline = self.cluster.now().after(time);
-        while !self.cluster.run_while(deadline, |_| !task.is_done())
-            && let Some(later) =
-                task.got_further().map(|at| at.after(STUCK)).filter(|later| deadline < *later)
-        {
-            deadline = later;
-        }
     }
 
     pub(super) fn enter(&mut self, phase: Phase) {
@@ -288,8 +246,7 @@ impl<'a> Run<'a> {
                 || load.counts().has_work_in_hand()
                 || groups_lag(cluster)
                 || members_return(cluster, load)
-                || streams::have_input(cluster, load, plan)
-                || load.awaits_connectors(cluster, plan)
+                || load.workloads().any(|workload| workload.is_busy(cluster, plan))
                 || commits_early && is_pending(cluster)
             {
                 return true;

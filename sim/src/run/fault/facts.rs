@@ -5,14 +5,14 @@ use tribunal_scenario::expr::{Facts, Quantity, Value, Window};
 
 use crate::evidence::view::ClusterView;
 use crate::run::cluster::Cluster;
-use crate::run::workload::{Counts, Load};
+use crate::run::workload::Load;
 
 /// The state of a run at one moment.
 pub struct RunningFacts<'a> {
     /// What machines said.
     pub view: &'a ClusterView,
     /// What clients did.
-    pub counts: &'a Counts,
+    pub load: &'a Load,
     /// When load began: `time` counts from here.
     pub load_began: Instant,
     /// Now.
@@ -22,13 +22,13 @@ pub struct RunningFacts<'a> {
 impl Facts for RunningFacts<'_> {
     fn value(&self, quantity: &Quantity, _window: Option<&Window>) -> Option<Value> {
         let number = |count: i64| Value::Count(u64::try_from(count).unwrap_or(0));
-        let count = Value::Count;
+        let (count, counts) = (Value::Count, self.load.counts());
         let partition = |name| self.view.partitions.get(name);
         match quantity {
             Quantity::Time => Some(Value::Duration(self.now.since(self.load_began))),
-            Quantity::Sent => Some(count(self.counts.sent())),
-            Quantity::Acked => Some(count(self.counts.acknowledged())),
-            Quantity::Consumed => Some(count(self.counts.consumed())),
+            Quantity::Sent => Some(count(counts.sent())),
+            Quantity::Acked => Some(count(counts.acknowledged())),
+            Quantity::Consumed => Some(count(counts.consumed())),
             Quantity::Isr(name) => {
                 partition(name)?.committed.as_ref().map(|committed| count(committed.isr.len() as u64))
             }
@@ -41,17 +41,14 @@ impl Facts for RunningFacts<'_> {
             Quantity::Lag(table) => Some(count(self.view.group_of(table)?.lag_now())),
             Quantity::Members(table) => Some(count(self.view.group_of(table)?.members.len() as u64)),
             Quantity::Rebalances(table) => Some(count(self.view.group_of(table)?.rebalances.len() as u64)),
-            Quantity::Captured(name) => Some(count(self.counts.capture(name)?.captured)),
-            Quantity::Unstored(name) => Some(count(self.counts.capture(name)?.unstored())),
-            Quantity::WalHeld(name) => Some(count(self.counts.capture(name)?.wal_held)),
             Quantity::Unmirrored(topic) => {
                 let own = self.view.partitions.iter().filter(|(name, _)| name.topic.as_str() == topic);
-                own.map(|(name, state)| (state.readable_end().0 - self.counts.mirrored(name).0).max(0))
+                own.map(|(name, state)| (state.readable_end().0 - counts.mirrored(name).0).max(0))
                     .reduce(i64::saturating_add)
                     .map(number)
             }
-            // Only known when all is over.
-            _ => None,
+            // The others are only known when all is over, unless a workload has them.
+            _ => self.load.workloads().find_map(|workload| workload.value(quantity)),
         }
     }
 }
@@ -67,13 +64,8 @@ impl Facts for FactsOfSites<'_> {
     fn value(&self, quantity: &Quantity, window: Option<&Window>) -> Option<Value> {
         let mut values = self.loads.iter().enumerate().filter_map(|(site, load)| {
             let view = self.cluster.of(site).recorder().view();
-            RunningFacts {
-                view: &view,
-                counts: load.counts(),
-                load_began: self.load_began,
-                now: self.cluster.now(),
-            }
-            .value(quantity, window)
+            RunningFacts { view: &view, load, load_began: self.load_began, now: self.cluster.now() }
+                .value(quantity, window)
         });
         match quantity {
             Quantity::Sent | Quantity::Acked | Quantity::Consumed | Quantity::SnapshotsLoaded => {

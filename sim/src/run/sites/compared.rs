@@ -46,7 +46,7 @@ fn read_topics<T: 'static>(
         .cloned()
         .collect();
     let (progress, kept) = read_logs(&mut run.cluster, partitions, is_committed, keep);
-    run.wait_for(&progress, PATIENCE);
+    progress.wait(&mut run.cluster, PATIENCE);
     progress.is_done().then(|| kept.take())
 }
 

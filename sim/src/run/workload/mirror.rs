@@ -3,6 +3,8 @@
 use futures_util::future::join;
 use tribunal_engine::client::Kafka;
 use tribunal_engine::driver::{Clock as _, Platform as _};
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Duration;
 use tribunal_mirror::Flow;
 use tribunal_mirror_model::Shared;
@@ -10,11 +12,23 @@ use tribunal_scenario::Plan;
 use tribunal_scenario::plan::{ConsumerPlan, MirrorPlan};
 
 use super::connector::run;
-use super::{Load, group};
+use super::{Counts, Load, group};
 use crate::run::cluster::Cluster;
 
 /// How long a supervisor waits before it starts the process again.
 const RESTART: Duration = Duration::from_secs(10);
+
+impl Counts {
+    /// The offset after the highest one of a partition that another site has.
+    pub(crate) fn mirrored(&self, partition: &TopicPartition) -> Offset {
+        self.mirrors
+            .borrow()
+            .values()
+            .map(|shared| shared.journal().reached(partition))
+            .max()
+            .unwrap_or(Offset::ZERO)
+    }
+}
 
 impl Load {
     /// Starts a mirror that reads the site of this load.

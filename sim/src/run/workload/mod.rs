@@ -9,6 +9,7 @@ mod backlog;
 mod connector;
 mod consumer;
 mod group;
+mod hooks;
 mod keys;
 mod members;
 mod mirror;
@@ -23,17 +24,17 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use hooks::Workload;
 pub use members::{Members, SlowWork};
-pub(super) use operator::read_logs;
+pub(super) use operator::{FINAL_READ, read_logs};
 pub use operator::{
     Progress, add_partitions, alter_config, committed_offsets, create_topics, elect_preferred, new_topics,
-    probe, read_committed, read_connector, read_everything, read_stream, reassign, set_quotas,
+    probe, read_committed, read_everything, reassign, set_quotas,
 };
 pub use stream::Function;
 use tribunal_engine::client::{Consumer, Producer};
 use tribunal_engine::config::TimestampType;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
-use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_runtime::{SimHandle, SimPlatform};
 use tribunal_scenario::Plan;
@@ -52,9 +53,7 @@ pub struct Load {
     stop_at: Rc<Cell<Instant>>,
     handle: SimHandle,
     sampler: Option<Rc<Sampler>>,
-    /// By the names of their tables.
-    streams: Rc<RefCell<BTreeMap<String, stream::Shared>>>,
-    function: Option<Function>,
+    workloads: Rc<[Box<dyn Workload>]>,
 }
 
 /// How much was done so far; cheap to ask for triggers.
@@ -69,9 +68,7 @@ pub struct Counts {
     /// Members with records to work on that the lag of their group does not show, because they commit them first.
     in_hand: Busy,
     unlimited: unlimited::Volume,
-    /// The journals of connectors, by the names of their tables.
-    connectors: RefCell<BTreeMap<String, tribunal_capture_model::Shared>>,
-    /// Those of the mirrors that read this site.
+    /// The journals of the mirrors that read this site, by the names of their tables.
     mirrors: RefCell<BTreeMap<String, tribunal_mirror_model::Shared>>,
 }
 
@@ -92,21 +89,6 @@ impl Counts {
     #[must_use]
     pub fn consumed(&self) -> u64 {
         self.consumed.get()
-    }
-
-    /// How far a connector has come.
-    pub(crate) fn capture(&self, connector: &str) -> Option<tribunal_capture_model::Progress> {
-        Some(self.connectors.borrow().get(connector)?.journal().progress())
-    }
-
-    /// The offset after the highest one of a partition that another site has.
-    pub(crate) fn mirrored(&self, partition: &TopicPartition) -> Offset {
-        self.mirrors
-            .borrow()
-            .values()
-            .map(|shared| shared.journal().reached(partition))
-            .max()
-            .unwrap_or(Offset::ZERO)
     }
 
     /// Whether a client still writes transactions: between two of them it waits for nothing.
@@ -137,14 +119,23 @@ impl Load {
             stop_at: Rc::new(Cell::new(Instant::from_nanos(u64::MAX))),
             handle,
             sampler: None,
-            streams: Rc::default(),
-            function: None,
+            workloads: hooks::all(None),
         }
     }
 
     /// The same load, whose clients report their metrics.
     pub(in crate::run) fn sampled_by(self, sampler: Rc<Sampler>) -> Load {
         Load { sampler: Some(sampler), ..self }
+    }
+
+    /// The same load before it starts, with the function that a user's own program runs.
+    pub(in crate::run) fn with_function(self, function: Function) -> Load {
+        Load { workloads: hooks::all(Some(function)), ..self }
+    }
+
+    /// The clients other than producers, consumers and mirrors.
+    pub(in crate::run) fn workloads(&self) -> impl Iterator<Item = &dyn Workload> {
+        self.workloads.iter().map(Box::as_ref)
     }
 
     /// A client of a table has started.
@@ -171,13 +162,10 @@ impl Load {
                 producer::start(self, cluster, plan, kind, index);
             }
         }
-        for stream in plan.streams.iter().filter(|stream| !stream.input.is_empty()) {
-            operator::write_input(self, cluster, plan, stream);
-        }
-        plan.connectors.iter().for_each(|kind| connector::start(self, cluster, plan, kind, stop_at));
+        self.workloads().for_each(|workload| workload.start_load(self, cluster, plan, stop_at));
     }
 
-    /// Starts the consumers and the streams of the plan.
+    /// Starts the clients that are to be ready when the load begins.
     pub fn start_consumers(&self, cluster: &mut Cluster, plan: &Plan) {
         let broker_time =
             |topic: &&TopicPlan| topic.config.log.timestamp_type == TimestampType::LogAppendTime;
@@ -189,7 +177,7 @@ impl Load {
                 None => consumer::start(self, cluster, plan, kind),
             }
         }
-        plan.streams.iter().for_each(|kind| stream::start(self, cluster, plan, kind));
+        self.workloads().for_each(|workload| workload.start_before_load(self, cluster, plan));
     }
 
     /// How much was done so far.
@@ -202,12 +190,7 @@ impl Load {
     #[must_use]
     pub fn finish(&self) -> History {
         let mut history = self.history.take();
-        for (name, shared) in self.streams.borrow().iter() {
-            history.streams.entry(name.clone()).or_default().journal = shared.journal.take();
-        }
-        for (name, shared) in self.counts.connectors.borrow().iter() {
-            history.connectors.entry(name.clone()).or_default().journal = shared.finish();
-        }
+        self.workloads().for_each(|workload| workload.finish(&mut history));
         history
     }
 

@@ -1,6 +1,6 @@
 //! Reads the topics of a connector at the end of a run.
 
-use tribunal_capture_model::{FinalRead, number_of};
+use tribunal_capture_model::{FinalRead, Shared, number_of};
 use tribunal_engine::client::Kafka;
 use tribunal_runtime::SimPlatform;
 use tribunal_scenario::Plan;
@@ -12,17 +12,18 @@ use crate::run::cluster::Cluster;
 use crate::run::workload::Load;
 
 /// Reads them to the ends that they have now.
-pub fn read_connector(
+pub(in crate::run::workload) fn read_connector(
     load: &Load,
     cluster: &mut Cluster,
     plan: &Plan,
     connector: &ConnectorPlan,
+    shared: Option<&Shared>,
 ) -> Progress {
     let (load, name, partitions) =
         (load.clone(), connector.name.clone(), Load::partitions_of(plan, &connector.topics));
     let (bootstrap, rng) =
         (cluster.bootstrap(), cluster.rng().fork(&format!("operator/read-connector/{name}")));
-    let stored = load.counts.connectors.borrow().get(&name).and_then(|shared| shared.journal().stored());
+    let stored = shared.and_then(|shared| shared.journal().stored());
     run_long(cluster, async move |platform: SimPlatform, progress: Progress| {
         let kafka = Kafka::on(platform, bootstrap.clone(), rng.clone()).client_id(OPERATOR);
         let consumer = kafka.consumer(&[("auto.offset.reset", "earliest")]).expect("valid settings");

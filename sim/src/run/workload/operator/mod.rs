@@ -10,13 +10,13 @@ mod streams;
 mod task;
 
 pub use alter::{add_partitions, alter_config};
-pub use connectors::read_connector;
+pub(super) use connectors::read_connector;
 pub use final_read::{committed_offsets, read_committed, read_everything};
 pub(in crate::run) use logs::read_logs;
 pub(super) use probe::PROBES;
 pub use probe::probe;
-pub use streams::read_stream;
-pub(super) use streams::{time_results, write_input};
+pub(super) use streams::{read_stream, time_results, write_input};
+pub(in crate::run) use task::FINAL_READ;
 pub use task::Progress;
 use tribunal_engine::client::Outcome;
 use tribunal_engine::driver::{Clock, Platform};

@@ -86,7 +86,12 @@ pub(in crate::run::workload) fn time_results(
 }
 
 /// Reads all topics of an application whose instances have stopped, once their transactions have ended.
-pub fn read_stream(load: &Load, cluster: &mut Cluster, plan: &Plan, stream: &StreamPlan) -> Progress {
+pub(in crate::run::workload) fn read_stream(
+    load: &Load,
+    cluster: &mut Cluster,
+    plan: &Plan,
+    stream: &StreamPlan,
+) -> Progress {
     let (load, start, stream) = (load.clone(), starter(cluster, "read-stream", stream), stream.clone());
     let of =
         |topics: Vec<&TopicName>| Load::partitions_of(plan, &topics.into_iter().cloned().collect::<Vec<_>>());

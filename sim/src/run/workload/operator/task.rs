@@ -15,6 +15,10 @@ use crate::run::cluster::Cluster;
 
 /// How long the operator waits before it asks again.
 pub(super) const LOOK_AGAIN: Duration = Duration::from_millis(100);
+/// The fresh consumers of the final read have so long, and more while they get further: a long log on a far link takes its time.
+pub(in crate::run) const FINAL_READ: Duration = Duration::from_secs(60);
+/// One that has not got further for so long is stuck. It is more than their `request.timeout.ms`.
+const STUCK: Duration = Duration::from_secs(40);
 
 /// A task of the operator and how far it is.
 #[derive(Clone, Default)]
@@ -49,9 +53,15 @@ impl Progress {
         self.0.was_refused.set(true);
     }
 
-    /// When it last had less to do than ever before, if it tells that.
-    pub(in crate::run) fn got_further(&self) -> Option<Instant> {
-        self.0.least_left.get().map(|(_, since)| since)
+    /// Lets time pass until the task is done, or stuck after it has had so much time.
+    pub(in crate::run) fn wait(&self, cluster: &mut Cluster, time: Duration) {
+        let mut deadline = cluster.now().after(time);
+        while !cluster.run_while(deadline, |_| !self.is_done())
+            && let Some((_, got_further)) = self.0.least_left.get()
+            && deadline < got_further.after(STUCK)
+        {
+            deadline = got_further.after(STUCK);
+        }
     }
 
     pub(super) fn has_left(&self, left: u64, now: Instant) {
