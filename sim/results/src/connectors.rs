@@ -24,11 +24,15 @@ const FIGURES: [Figure; 5] = [
 ];
 
 impl Variant {
+    pub(crate) fn has_connectors(&self) -> bool {
+        !self.figures.connectors.is_empty()
+    }
+
     /// False if only connectors wrote.
     #[must_use]
     pub fn has_producers(&self) -> bool {
         let figures = &self.figures;
-        figures.connectors.is_empty() || [figures.acked, figures.failed, figures.unknown] != [0; 3]
+        !self.has_connectors() || [figures.acked, figures.failed, figures.unknown] != [0; 3]
     }
 
     /// A row for each figure that a connector has in some variant, with a cell for each variant.

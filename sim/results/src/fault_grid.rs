@@ -51,7 +51,7 @@ impl FaultGrid {
     #[must_use]
     pub fn legend(artifact: &RunArtifact) -> &'static str {
         match artifact.variants.iter().any(Variant::has_producers) {
-            true if artifact.variants.iter().any(|variant| !variant.figures.connectors.is_empty()) => {
+            true if artifact.variants.iter().any(Variant::has_connectors) => {
                 "Records of producers lost in all runs (▲), and the longest time unavailable for writes (△ from 1 s). The changes of \
                  connectors are counted apart, over all faults."
             }
@@ -106,7 +106,7 @@ impl FaultGrid {
         if variants.iter().any(|variant| !variant.figures.groups.is_empty()) {
             add("Consumer groups", &consumers);
         }
-        if variants.iter().any(|variant| !variant.figures.connectors.is_empty()) {
+        if variants.iter().any(Variant::has_connectors) {
             add("Connectors", &captured);
         }
         add("Guarantees", &guarantees);

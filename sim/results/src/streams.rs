@@ -47,8 +47,18 @@ impl Variant {
 }
 
 /// The millionths of its input that a stream dropped as late.
-pub(crate) fn late_millionths(stream: &StreamFigures) -> u64 {
+fn late_millionths(stream: &StreamFigures) -> u64 {
     stream.late.saturating_mul(1_000_000).div_ceil(stream.inputs.max(1))
+}
+
+/// The same for the stream of a variant that dropped most.
+pub(crate) fn most_late(variant: &Variant) -> Option<u64> {
+    variant.figures.streams.values().map(late_millionths).max()
+}
+
+/// The median result delay of the slowest stream of a variant.
+pub(crate) fn longest_delay(variant: &Variant) -> Option<u64> {
+    variant.figures.streams.values().filter(|one| one.delay.samples > 0).map(|one| one.delay.p50_ns).max()
 }
 
 /// Dropping a late record breaks no guarantee, but it is missing from the results.

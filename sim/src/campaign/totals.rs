@@ -14,7 +14,7 @@ use super::RunSummary;
 use crate::evidence::traffic::RackTraffic;
 use crate::judge::measure::{
     Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, StreamFigures, Throughput,
-    TransactionCounts,
+    TransactionCounts, add_to,
 };
 
 /// The longest outage, and where it was.
@@ -105,6 +105,7 @@ impl RunFigures {
         let nanos = |time: Duration| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
         let (counts, transactions) = (&measured.counts, &measured.transactions);
         let groups = || measured.groups.values();
+        let streams = || measured.streams.values();
         let is_much = |records: &u64| heaped_up(*records, counts.acked);
         let behind = groups()
             .filter_map(|group| {
@@ -136,18 +137,8 @@ impl RunFigures {
             cross_rack_bytes: measured.between_racks.map_or(0, |traffic| traffic.total()),
             duplicate_changes: measured.connectors.values().map(|one| one.duplicates).sum(),
             repeated_elsewhere: measured.across.figures.failovers.iter().map(|one| one.repeated.total).sum(),
-            late_millionths: measured
-                .streams
-                .values()
-                .map(|one| millionths(one.late, one.inputs))
-                .max()
-                .unwrap_or(0),
-            result_delay_ns: measured
-                .streams
-                .values()
-                .map(|one| one.delay.nanos_at(5_000))
-                .max()
-                .unwrap_or(0),
+            late_millionths: streams().map(|one| millionths(one.late, one.inputs)).max().unwrap_or(0),
+            result_delay_ns: streams().map(|one| one.delay.nanos_at(5_000)).max().unwrap_or(0),
             unlimited_per_second: unlimited.map(Throughput::records_per_second).sum(),
         }
     }
@@ -303,12 +294,8 @@ impl Totals {
     pub(super) fn add(&mut self, other: &Totals) {
         self.counts.add(&other.counts);
         self.sites.add(&other.sites);
-        for (mirror, latencies) in &other.replication {
-            self.replication.entry(mirror.clone()).or_default().add(latencies);
-        }
-        for (producer, throughput) in &other.throughput {
-            self.throughput.entry(producer.clone()).or_default().add(throughput);
-        }
+        add_to(&mut self.replication, &other.replication, Latencies::add);
+        add_to(&mut self.throughput, &other.throughput, Throughput::add);
         self.costs.add(&other.costs);
         for run in &other.runs {
             self.runs.insert(self.runs.partition_point(|known| known <= run), *run);
@@ -316,15 +303,9 @@ impl Totals {
         self.latency.add(&other.latency);
         self.load += other.load;
         self.simulated_ns += other.simulated_ns;
-        for (id, figures) in &other.groups {
-            self.groups.entry(id.clone()).or_default().add(figures);
-        }
-        for (name, figures) in &other.streams {
-            self.streams.entry(name.clone()).or_default().add(figures);
-        }
-        for (name, figures) in &other.connectors {
-            self.connectors.entry(name.clone()).or_default().add(figures);
-        }
+        add_to(&mut self.groups, &other.groups, GroupFigures::add);
+        add_to(&mut self.streams, &other.streams, StreamFigures::add);
+        add_to(&mut self.connectors, &other.connectors, ConnectorFigures::add);
         self.add_loss(other);
         for (fault, outage) in &other.outage_by_fault {
             let longest = self.outage_by_fault.entry(fault.clone()).or_default();
@@ -342,9 +323,7 @@ impl Totals {
             let most = self.unread.entry(consumer.clone()).or_default();
             *most = (*records).max(*most);
         }
-        for (consumer, latencies) in &other.end_to_end {
-            self.end_to_end.entry(consumer.clone()).or_default().add(latencies);
-        }
+        add_to(&mut self.end_to_end, &other.end_to_end, Latencies::add);
         for (fault, times) in &other.recovery {
             let known = self.recovery.entry(fault.clone()).or_default();
             for time in times {

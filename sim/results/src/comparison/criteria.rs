@@ -182,7 +182,7 @@ static CATCH_UP: Measure = Measure {
 static LATE: Measure = Measure {
     priority: Priority::Availability,
     margin: Margin { percent: 25, absolute: MILLION / 1_000 },
-    total: |variant| variant.figures.streams.values().map(streams::late_millionths).max(),
+    total: streams::most_late,
     spread: |costs| costs.spreads.late_millionths,
     says: |_, late| match late {
         0 => "dropped no record as late".to_owned(),
@@ -297,9 +297,7 @@ static END_TO_END: Measure = Measure {
 
 static RESULT_DELAY: Measure = Measure {
     margin: Margin { percent: 25, absolute: 10_000_000 },
-    total: |variant| {
-        variant.figures.streams.values().filter(|one| one.delay.samples > 0).map(|one| one.delay.p50_ns).max()
-    },
+    total: streams::longest_delay,
     spread: |costs| costs.spreads.result_delay_ns,
     says: |_, nanos| format!("had a median result delay of {}", format::duration(nanos)),
     ..PRODUCE_P50

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_capture_model::Kind;
+use tribunal_capture_model::{Kind, Progress};
 use tribunal_results::artifact::ConnectorFigures;
 use tribunal_scenario::Plan;
 
+use super::RunFacts;
 use crate::run::RunOutcome;
 
 /// By the names of their tables.
@@ -26,4 +27,15 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, ConnectorFig
         Some((connector.name.clone(), figures))
     });
     all.collect()
+}
+
+impl RunFacts<'_> {
+    pub(super) fn connector(&self, table: &str) -> Option<&ConnectorFigures> {
+        self.measured.connectors.get(table)
+    }
+
+    /// How far a connector had come when the run ended.
+    pub(super) fn capture(&self, table: &str) -> Option<Progress> {
+        Some(self.run.history.connectors.get(table)?.journal.progress())
+    }
 }

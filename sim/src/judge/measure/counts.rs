@@ -55,10 +55,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &
     let (start, load_end) = run.load();
     let in_time = load_end.after(linger);
     let mut last_answer = in_time;
-    // The input of a user's own program has no sends.
-    let given = plan.streams.iter().map(|stream| stream.input.len() as u64).sum();
-    let written = run.history.streams.values().map(|stream| stream.inputs_written as u64).sum();
-    let mut counts = Counts { sent: given, acked: written, unknown: given - written, ..Counts::default() };
+    let mut counts = super::streams::inputs(plan, run);
     let mut answers: Vec<(u32, Instant)> = Vec::new();
     let is_unlimited = |table: &ProducerPlan, client: &ProducerInfo| {
         table.is_unlimited() && client.table.as_ref() == Some(&table.name)

@@ -130,10 +130,10 @@ impl Doubts<'_> {
                     } else {
                         ANY_NUMBER
                     },
-                    why: self.facts.measured.streams.get(name)?.incomplete.clone()?,
+                    why: self.facts.stream(name)?.incomplete.clone()?,
                 })
             }
-            (_, Quantity::Duplicates(name)) => self.facts.measured.connectors.get(name)?.is_incomplete.then(|| Doubt {
+            (_, Quantity::Duplicates(name)) => self.facts.connector(name)?.is_incomplete.then(|| Doubt {
                 at_most: ANY_NUMBER,
                 why: format!("connector {name} had not caught up when the run ended, or its topics no longer had every record"),
             }),

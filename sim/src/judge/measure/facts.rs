@@ -130,8 +130,8 @@ impl RunFacts<'_> {
                 Some(Value::Count(u64::try_from(most).unwrap_or(0)))
             }
             Quantity::Lag(table) => self.group(table)?.max_lag.map(|(records, _)| Value::Count(records)),
-            Quantity::Unstored(name) => Some(Value::Count(self.measured.connectors.get(name)?.unstored_max)),
-            Quantity::WalHeld(name) => Some(Value::Count(self.measured.connectors.get(name)?.wal_held_max)),
+            Quantity::Unstored(name) => Some(Value::Count(self.connector(name)?.unstored_max)),
+            Quantity::WalHeld(name) => Some(Value::Count(self.connector(name)?.wal_held_max)),
             Quantity::Members(table) => self.run.view.group_of(table).map(most_members),
             Quantity::Sampled(metric) => self.sampled(*metric, f64::max),
             _ => self.value(quantity, None),
@@ -193,17 +193,13 @@ impl Facts for RunFacts<'_> {
             Quantity::StoppedTime(table) => self.group(table)?.stopped_share().map(Value::Share),
             Quantity::RebalanceDuration(table) => self.group(table)?.longest_rebalance.map(Value::Duration),
             Quantity::Repeated(table) => Some(Value::Count(self.group(table)?.repeated)),
-            Quantity::Results(name) => Some(Value::Count(self.measured.streams.get(name)?.results)),
-            Quantity::Late(name) => Some(Value::Count(self.measured.streams.get(name)?.late)),
-            Quantity::ResultDelay(name) => self.measured.streams.get(name)?.delay.max().map(Value::Duration),
-            Quantity::Captured(name) => Some(Value::Count(self.measured.connectors.get(name)?.captured)),
-            Quantity::Duplicates(name) => Some(Value::Count(self.measured.connectors.get(name)?.duplicates)),
-            Quantity::Unstored(name) => {
-                Some(Value::Count(self.run.history.connectors.get(name)?.journal.progress().unstored()))
-            }
-            Quantity::WalHeld(name) => {
-                Some(Value::Count(self.run.history.connectors.get(name)?.journal.progress().wal_held))
-            }
+            Quantity::Results(name) => Some(Value::Count(self.stream(name)?.results)),
+            Quantity::Late(name) => Some(Value::Count(self.stream(name)?.late)),
+            Quantity::ResultDelay(name) => self.stream(name)?.delay.max().map(Value::Duration),
+            Quantity::Captured(name) => Some(Value::Count(self.connector(name)?.captured)),
+            Quantity::Duplicates(name) => Some(Value::Count(self.connector(name)?.duplicates)),
+            Quantity::Unstored(name) => Some(Value::Count(self.capture(name)?.unstored())),
+            Quantity::WalHeld(name) => Some(Value::Count(self.capture(name)?.wal_held)),
             Quantity::Unmirrored(topic) => Some(Value::Count(self.measured.across.unmirrored.get(topic)?.0)),
             Quantity::Rpo(fault) => Some(Value::Count(self.measured.across.rpo.get(fault)?.0)),
             Quantity::RpoTime(fault) => Some(Value::Duration(self.measured.across.rpo.get(fault)?.1)),

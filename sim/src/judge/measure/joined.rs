@@ -10,7 +10,12 @@ use super::{Measured, Span, measure_site, sites};
 use crate::evidence::fault::FaultRecord;
 use crate::run::RunOutcome;
 
-fn add_to<V: Default>(all: &mut BTreeMap<String, V>, more: &BTreeMap<String, V>, add: impl Fn(&mut V, &V)) {
+/// Adds figures by name.
+pub(crate) fn add_to<V: Default>(
+    all: &mut BTreeMap<String, V>,
+    more: &BTreeMap<String, V>,
+    add: impl Fn(&mut V, &V),
+) {
     more.iter().for_each(|(name, value)| add(all.entry(name.clone()).or_default(), value));
 }
 

@@ -54,6 +54,7 @@ pub use end_to_end::Missed;
 pub use facts::RunFacts;
 pub use group::{Backlog, GroupFigures, Overload};
 use held_up::Turns;
+pub(crate) use joined::add_to;
 pub use latency::Latencies;
 use lingering::Lingering;
 pub(crate) use loss::by_firing as losses_by_firing;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tribunal_scenario::Plan;
 
-use super::Latencies;
+use super::{Counts, Latencies, RunFacts};
 use crate::run::RunOutcome;
 
 /// One application, in one run or in many.
@@ -54,4 +54,17 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, StreamFigure
         Some((stream.name.clone(), figures))
     });
     all.collect()
+}
+
+/// The input of users' own programs, which has no sends.
+pub(super) fn inputs(plan: &Plan, run: &RunOutcome) -> Counts {
+    let given = plan.streams.iter().map(|stream| stream.input.len() as u64).sum();
+    let written = run.history.streams.values().map(|stream| stream.inputs_written as u64).sum();
+    Counts { sent: given, acked: written, unknown: given - written, ..Counts::default() }
+}
+
+impl RunFacts<'_> {
+    pub(super) fn stream(&self, table: &str) -> Option<&StreamFigures> {
+        self.measured.streams.get(table)
+    }
 }
