@@ -163,10 +163,12 @@ impl<'a> Run<'a> {
         self.site.load.start_consumers(&mut self.cluster, self.site.plan);
         let (plan, deadline) = (self.site.plan, self.cluster.now().after(patience));
         let mut convergence = Convergence::default();
+        let groups: Vec<_> =
+            plan.clients().filter_map(|client| Some((client.group()?, client.count()))).collect();
         // A group that never gets its assignment is a finding, not a reason to end the run.
         self.cluster.run_while(deadline, |cluster| {
             let view = cluster.recorder().view();
-            lacks_members(&view, plan) || convergence.is_pending(&view)
+            lacks_members(&view, &groups) || convergence.is_pending(&view)
         });
         Ok(())
     }
@@ -338,11 +340,11 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Whether a group of the plan does not have all its members.
-fn lacks_members(view: &ClusterView, plan: &Plan) -> bool {
-    let mut known =
-        plan.clients().filter_map(|client| Some((client.count() as usize, view.groups.get(client.group()?))));
-    known.any(|(members, group)| group.is_none_or(|group| group.members.len() < members))
+/// Whether one of these groups has fewer members than its number.
+fn lacks_members(view: &ClusterView, groups: &[(&str, u32)]) -> bool {
+    groups
+        .iter()
+        .any(|(id, members)| view.groups.get(*id).is_none_or(|group| group.members.len() < *members as usize))
 }
 
 /// Whether a group has not committed everything yet. One that has committed nothing may just have come back, and not have

@@ -232,3 +232,37 @@ impl<'a> Client<'a> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    const EVERY_KIND: &str = r#"
+format = 1
+name = "kinds"
+run = { duration = "10s" }
+site.east = { brokers = 3 }
+site.west = { brokers = 3 }
+mirror.copy = { from = "east", to = "west", site = "east", config = { topics = "orders" } }
+connector.capture = { class = "postgres-source", database = "shop" }
+database.shop = { tables = { stock = 10 }, rate = "1/s" }
+stream.count = { from = "orders", steps = [{ aggregate = "count" }, { to = "totals" }] }
+consumer.billing = { topics = ["orders"], members = 2 }
+producer.till = { topic = "orders", rate = "1/s", keys = 5 }
+topic.orders = {}
+topic.totals = {}
+fault.move = { at = "5s", action = "fail-over", target = "consumer billing", to = "west" }
+"#;
+
+    #[test]
+    fn hosts_are_in_the_order_of_kinds_and_a_group_that_fails_over_is_no_client_of_the_other_site() {
+        let (scenario, _) = crate::parse("kinds.toml", EVERY_KIND)
+            .unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
+        let east = &scenario.variants[0];
+        let west = &east.sites.others[0];
+        assert_eq!(
+            east.client_hosts(),
+            ["till-0", "billing-0", "billing-1", "count-0", "capture-worker", "shop-database", "copy-mirror"]
+        );
+        assert_eq!(west.client_hosts(), ["billing-0", "billing-1"]);
+        assert_eq!(west.clients().count(), 0);
+    }
+}

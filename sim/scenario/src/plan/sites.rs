@@ -141,15 +141,13 @@ impl Plan {
         })
     }
 
-    /// This plan with the topics and clients of all sites, to look names up.
+    /// This plan with the topics, producers and consumers of all sites, to look names up.
     pub(crate) fn with_all_tables(&self) -> Plan {
         let mut all = self.clone();
         for site in std::mem::take(&mut all.sites.others) {
             all.topics.extend(site.topics);
             all.producers.extend(site.producers);
             all.consumers.extend(site.consumers);
-            all.streams.extend(site.streams);
-            all.connectors.extend(site.connectors);
         }
         all
     }

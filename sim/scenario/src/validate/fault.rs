@@ -9,7 +9,7 @@ use super::{Site, after, alter, check_name, injection, operate, trigger};
 use crate::action::{self, Action};
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::limits::{ADDED_MAX, TIMES_MAX};
-use crate::plan::{ClusterPlan, FaultPlan, Injection, Moment, RunSettings, Trigger};
+use crate::plan::{Client, ClusterPlan, FaultPlan, Injection, Moment, RunSettings, Trigger};
 use crate::read::Section;
 use crate::schema::{Key, TableKeys, Type};
 use crate::target::Target;
@@ -201,15 +201,14 @@ fn late_turns(
 
 /// How many machines a target is, if that does not depend on the run.
 fn machines(target: &Target, Context { cluster, load, .. }: &Context<'_>) -> Option<u32> {
+    let table = |kind: &str, name: &str| load.clients().find(|it| it.kind() == kind && it.name() == name);
     match target {
         Target::AllBrokers => cluster.map(|cluster| cluster.brokers.into()),
         Target::AllControllers => cluster.map(|cluster| cluster.controllers.into()),
-        Target::Producer(name) => Some(load.producers.iter().find(|table| table.name == *name)?.count),
+        Target::Producer(name) => table("producer", name).map(Client::count),
+        Target::Consumer(name) => table("consumer", name).filter(|it| it.has_members()).map(Client::count),
+        Target::Stream(name) => table("stream", name).map(Client::count),
         Target::Worker(_) | Target::Database(_) | Target::Mirror(_) => Some(1),
-        Target::Stream(name) => Some(load.streams.iter().find(|table| table.name == *name)?.instances),
-        Target::Consumer(name) => {
-            Some(load.consumers.iter().find(|table| table.name == *name)?.group.as_ref()?.members)
-        }
         _ => None,
     }
 }

@@ -55,8 +55,9 @@ impl<'p> Names<'p> {
         }
     }
 
-    /// For expectations, which name neither databases nor mirrors.
-    fn of_plan(plan: &'p Plan) -> Self {
+    /// For expectations, which name no database. `plan` is [`Plan::with_all_tables`] of `variant`.
+    fn of_plan(variant: &'p Plan, plan: &'p Plan) -> Self {
+        let clients = variant.each_site().flat_map(Plan::clients);
         Names {
             cluster: Some(&plan.cluster),
             grown: plan
@@ -67,7 +68,7 @@ impl<'p> Names<'p> {
             clients: (&plan.producers, &plan.consumers),
             topics: &plan.topics,
             topic_names: plan.topics.iter().map(|topic| topic.name.as_str()).collect(),
-            tables: plan.clients().map(|client| (client.kind(), client.name())).collect(),
+            tables: clients.map(|client| (client.kind(), client.name())).collect(),
             sites: &plan.sites.names,
             alone: without_group(&plan.consumers),
         }
@@ -422,9 +423,9 @@ pub(super) fn expectations(
 ) -> Vec<Expectation> {
     for (expectation, node) in &read {
         let Some(expr) = expectation.claim.condition() else { continue };
-        for (plan, _) in variants.iter().filter(|(plan, _)| expectation.applies_to(&plan.axis_values)) {
-            let plan = &plan.with_all_tables();
-            let names = Names::of_plan(plan);
+        for (variant, _) in variants.iter().filter(|(plan, _)| expectation.applies_to(&plan.axis_values)) {
+            let plan = &variant.with_all_tables();
+            let names = Names::of_plan(variant, plan);
             let check = |sink: &mut Sink<'_>, (what, of): Tables, name: &str| {
                 let own = of(plan);
                 if own.contains(&name) {
