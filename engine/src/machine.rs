@@ -4,7 +4,6 @@
 //! state, the time sample and the input: it never waits, spawns, reads a clock, draws entropy or touches a file.
 //! Waiting (for the high watermark, for durability, for more bytes) is state of the machine, not of the shell.
 
-use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -44,9 +43,10 @@ pub enum Lane {
     Metadata,
     /// Fetches of partitions.
     Replication,
-    /// Transactions: what leaders ask their coordinators, and the ends that these send. The ends have a connection
-    /// of their own.
+    /// What leaders ask the coordinators of transactions.
     Transactions,
+    /// WriteTxnMarkers. Markers wait for followers, and behind them no transaction of any other partition could begin.
+    Markers,
     /// What clients ask of the controller.
     Forwarding,
     /// AlterPartition, where it waits as long as in Kafka.
@@ -335,17 +335,4 @@ pub trait Machine {
 
     /// Checks every invariant; panics on a bug of ours.
     fn invariants(&self);
-}
-
-impl fmt::Display for Lane {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Lane::Control => "control",
-            Lane::Metadata => "metadata",
-            Lane::Replication => "replication",
-            Lane::Transactions => "transactions",
-            Lane::Forwarding => "forwarding",
-            Lane::Isr => "isr",
-        })
-    }
 }

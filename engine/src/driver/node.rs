@@ -20,7 +20,7 @@ use super::shutdown::ShutdownSignal;
 use crate::event::Event;
 use crate::id::{ConnectionId, Endpoint, NodeId};
 use crate::machine::{Effect, Effects, Input, Lane, Machine};
-use crate::message::{Listener, Request};
+use crate::message::Listener;
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Duration, Instant, Now};
 
@@ -105,8 +105,7 @@ pub struct Node<P: Platform, M: Machine> {
     /// Those that the machine has closed, until their task has ended. Further requests of theirs may be in the inbox.
     closing: SortedSet<ConnectionId>,
     preparing: Preparing<M>,
-    /// By process, lane, and whether the calls carry ends of transactions.
-    peers: SortedMap<(NodeId, Lane, bool), Peer>,
+    peers: SortedMap<(NodeId, Lane), Peer>,
     directories: Directories<P::Disk, P::Spawner>,
     effects: Effects,
 }
@@ -314,7 +313,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 self.answer(connection, Answer::Close(reason));
             }
             Effect::Disconnect { from, lane } => {
-                if let Some(peer) = self.peers.get(&(from, lane, false)) {
+                if let Some(peer) = self.peers.get(&(from, lane)) {
                     peer.disconnect();
                 }
             }
@@ -328,10 +327,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         match effect {
             Effect::Call { to, endpoint, lane, token, request, timeout } => {
                 let deadline = now.mono.after(timeout);
-                // Ends wait for followers. Behind them, no transaction of any other partition could begin. They would have a
-                // lane of their own, if programs that name every lane went on compiling.
-                let are_ends = matches!(request, Request::WriteTxnMarkers(_));
-                self.peer(to, lane, are_ends).calls.send(Outgoing { endpoint, token, request, deadline });
+                self.peer(to, lane).calls.send(Outgoing { endpoint, token, request, deadline });
             }
             Effect::Disk { token, op } if self.machine.is_in_background(token) => {
                 self.directories.of(&op).perform_in_background(token, op);
@@ -360,9 +356,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         self.step(Input::Closed { connection });
     }
 
-    fn peer(&mut self, to: NodeId, lane: Lane, are_ends: bool) -> &Peer {
+    fn peer(&mut self, to: NodeId, lane: Lane) -> &Peer {
         let (platform, inbox, name) = (&self.platform, &self.inbox, &self.name);
-        self.peers.get_or_insert_with(&(to, lane, are_ends), || {
+        self.peers.get_or_insert_with(&(to, lane), || {
             let peer = Peer::new();
             let conversation = converse(platform.clone(), peer.clone(), inbox.clone(), name.clone());
             platform.spawner().spawn("peer", conversation);

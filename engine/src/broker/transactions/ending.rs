@@ -129,7 +129,7 @@ impl Broker {
             let timeout = self.transactions.request_timeout;
             self.transactions.ends.busy.insert(leader);
             let call = Call::EndTransactions(leader, ends);
-            self.call((leader, endpoint), Lane::Transactions, call, request.into(), timeout, effects);
+            self.call((leader, endpoint), Lane::Markers, call, request.into(), timeout, effects);
         }
         self.are_told(now, gone, effects);
     }

@@ -343,9 +343,9 @@ mod tests {
         }));
     }
 
-    /// Makes its calls to one broker in one lane, and stops at the first reply.
+    /// Makes its calls to one broker, and stops at the first reply.
     struct Caller {
-        calls: Vec<(Endpoint, Request)>,
+        calls: Vec<(Endpoint, Lane, Request)>,
         first: Rc<Cell<Option<u64>>>,
     }
 
@@ -354,8 +354,8 @@ mod tests {
             if let Input::Reply { token, .. } = input {
                 self.first.set(self.first.get().or(Some(token.0)));
             }
-            let (to, lane, timeout) = (NodeId(2), Lane::Transactions, Duration::from_secs(10));
-            for (token, (endpoint, request)) in (0..).map(CallToken).zip(self.calls.drain(..)) {
+            let (to, timeout) = (NodeId(2), Duration::from_secs(10));
+            for (token, (endpoint, lane, request)) in (0..).map(CallToken).zip(self.calls.drain(..)) {
                 effects.push(Effect::Call { to, endpoint, lane, token, request, timeout });
             }
         }
@@ -383,8 +383,8 @@ mod tests {
         let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
         let waits = Endpoint::new("127.0.0.1", silent.local_addr().expect("an address").port());
         let calls = vec![
-            (waits, Request::from(WriteTxnMarkersRequest::default())),
-            (nobody(), Request::from(AddPartitionsToTxnRequest::default())),
+            (waits, Lane::Markers, Request::from(WriteTxnMarkersRequest::default())),
+            (nobody(), Lane::Transactions, Request::from(AddPartitionsToTxnRequest::default())),
         ];
         let first = Rc::new(Cell::new(None));
         let caller = Caller { calls, first: first.clone() };
