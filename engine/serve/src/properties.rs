@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use tribunal_engine::config::properties::lines;
-use tribunal_engine::config::unbuilt::is_secret;
+use tribunal_engine::config::secrets::is_secret;
 
 /// Where a setting was given.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -20,6 +20,13 @@ pub enum Origin {
     Flag(String),
     /// By a profile of ours.
     Profile(&'static str),
+}
+
+impl Origin {
+    /// Where a setting belongs that is missing from the files of a node.
+    pub(crate) fn any_file() -> Origin {
+        Origin::Flag("--config FILE".to_owned())
+    }
 }
 
 impl fmt::Display for Origin {

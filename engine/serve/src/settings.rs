@@ -5,9 +5,10 @@ use std::path::Path;
 
 use tracing::level_filters::LevelFilter;
 use tracing::{info, warn};
-use tribunal_engine::config::kafka::setting;
+use tribunal_engine::config::kafka::{KafkaSetting, setting};
 use tribunal_engine::config::nearest::{is_slip, nearest};
 use tribunal_engine::config::refusals::refusals;
+use tribunal_engine::config::secrets::shown;
 use tribunal_engine::config::unbuilt::{
     has_no_meaning, in_larger_units, in_millis, is_missed, may_be_passed_over,
 };
@@ -39,6 +40,8 @@ const SOCKET_BUFFERS: [&str; 3] =
 /// Names hosts, which the engine knows by their addresses.
 const CONNECTIONS_OF_HOSTS: &str = "max.connections.per.ip.overrides";
 
+const AS_IN_KAFKA: &str = "change or remove the setting; Apache Kafka does not start with it either";
+
 /// Reads everything that is in the engine's table. A file of Kafka may have more: what means nothing here is passed over, and
 /// said once.
 ///
@@ -50,6 +53,10 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
     let mut problems = Vec::new();
     // In the order of names, so that milliseconds win over minutes, and those over hours.
     for (name, given) in properties.iter() {
+        let gap = |known: &KafkaSetting| {
+            known.has_gap(&given.value).then(|| "there is a comma too many".to_owned())
+        };
+        problems.extend(invalid(name, given, gap));
         if name == CONNECTIONS_OF_HOSTS {
             match with_addresses(given) {
                 Ok(value) => drop(read.insert(name.to_owned(), value)),
@@ -62,11 +69,7 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
         } else if let Some((millis, value)) = in_millis(name, &given.value) {
             read.insert(millis.to_owned(), value);
         } else if is_passed_over(name, given) {
-            let known =
-                setting(Scope::Broker, name).filter(|known| !known.is_secret && !given.value.contains("${"));
-            if let Some(Err(why)) = known.map(|known| known.check(&given.value)) {
-                warn!("Apache Kafka would not start with this `{name}`: {why}");
-            }
+            problems.extend(invalid(name, given, |known| known.check(&given.value).err()));
             passed_over.insert(name.to_owned(), given.value.clone());
         } else {
             read.insert(name.to_owned(), given.value.clone());
@@ -90,7 +93,7 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
     // Changes of metadata that come together are synced together anyway: to wait for more would only make elections slower.
     read.entry("controller.quorum.append.linger.ms".to_owned()).or_insert_with(|| "0".to_owned());
     for refusal in refusals(Scope::Broker, &read) {
-        warn!("Apache Kafka would not start with this `{}`: {}", refusal.name, refusal.why);
+        problems.push(Problem::new(&origin(properties, refusal.name), refusal.why).help(AS_IN_KAFKA));
     }
     match BrokerConfig::from_properties(&read) {
         Ok(config) if problems.is_empty() => Ok(BrokerConfig { of_process: passed_over, ..config }),
@@ -100,6 +103,14 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
             Err(problems)
         }
     }
+}
+
+/// The problem that `why` finds with one of Kafka's settings. No message shows a secret, and a placeholder is not the value.
+fn invalid(name: &str, given: &Given, why: impl Fn(&KafkaSetting) -> Option<String>) -> Option<Problem> {
+    let known =
+        setting(Scope::Broker, name).filter(|known| !known.is_secret && !given.value.contains("${"))?;
+    let message = format!("`{name}` = `{}`: {}", shown(name, &given.value), why(known)?);
+    Some(Problem::new(&given.origin, message).help(AS_IN_KAFKA))
 }
 
 /// Its value with addresses in the place of names: `controller-2:100` is `10.0.0.8:100`.
@@ -150,17 +161,20 @@ pub(super) fn of_process(
     passed_over.clone().into_iter().chain(own).collect()
 }
 
-fn problem(properties: &ServerProperties, error: &ConfigError) -> Problem {
-    let (ConfigError::Unknown { name, .. } | ConfigError::Invalid { name, .. }) = error;
+/// Where a setting was given, perhaps in a larger unit.
+fn origin(properties: &ServerProperties, name: &str) -> Origin {
     let same = |(other, given): &(&str, &Given)| {
         in_millis(other, &given.value).is_some_and(|(millis, _)| millis == name)
     };
     let given = properties.get(name).or_else(|| properties.iter().find(same).map(|(_, given)| given));
-    let origin =
-        given.map_or_else(|| Origin::Flag("the combined settings".to_owned()), |given| given.origin.clone());
+    given.map_or_else(|| Origin::Flag("the combined settings".to_owned()), |given| given.origin.clone())
+}
+
+fn problem(properties: &ServerProperties, error: &ConfigError) -> Problem {
+    let (ConfigError::Unknown { name, .. } | ConfigError::Invalid { name, .. }) = error;
     let is_known = is_missed(name) || PROCESS_KEYS.contains(&name.as_str());
     let message = if is_known { format!("`{name}` cannot be used here") } else { error.to_string() };
-    let problem = Problem::new(&origin, message);
+    let problem = Problem::new(&origin(properties, name), message);
     match error {
         ConfigError::Unknown { .. } if name == "broker.rack" => problem.help(
             "this is a per-node setting; use --racks a,b,c, or put it in a file for `tribunal serve --node ID --config FILE`",

@@ -170,7 +170,7 @@ impl KafkaSetting {
 
     /// Whether a list of its words has an empty one. Kafka refuses that; values that an earlier release has stored still count.
     #[must_use]
-    pub(crate) fn has_gap(&self, text: &str) -> bool {
+    pub fn has_gap(&self, text: &str) -> bool {
         let is_list = self.value_type == ConfigType::List && !self.values.is_empty();
         is_list && parts_of(text).any(str::is_empty)
     }

@@ -1,8 +1,8 @@
 //! Settings that are right one by one, and that Kafka does not start with, or can do nothing with, together.
 //!
 //! The rules are those that Apache Kafka 4.4.0 applies when it is started (`KafkaConfig`, `GroupCoordinatorConfig`,
-//! `ProducerConfig`, `ConsumerConfig`, `LogConfig`). This engine runs with such settings, so that files of earlier releases
-//! still do; whoever shows a result says first that no Kafka has it.
+//! `ProducerConfig`, `ConsumerConfig`, `LogConfig`). A served cluster refuses such settings too. A scenario runs with them, and
+//! warns that no Kafka has its result.
 
 use super::kafka::setting;
 use super::{Assignor, Properties, Scope};

@@ -27,7 +27,9 @@ PARTITIONS = 6
 RECORDS = 300
 SECONDS = 60
 SETTINGS = {
+    "group.consumer.min.session.timeout.ms": 6000,
     "group.consumer.session.timeout.ms": 6000,
+    "group.consumer.min.heartbeat.interval.ms": 500,
     "group.consumer.heartbeat.interval.ms": 500,
     "group.initial.rebalance.delay.ms": 500,
     "offsets.topic.num.partitions": 6,

@@ -20,9 +20,6 @@ use super::controllers::has_log;
 use super::properties::{Given, Origin, Problem, ServerProperties};
 use super::{providers, settings};
 
-/// The listener name of controllers unless `controller.listener.names` says otherwise.
-const CONTROLLER_LISTENER: &str = "CONTROLLER";
-
 /// A node to serve.
 #[derive(Clone, PartialEq, Debug)]
 pub struct NodePlan {
@@ -62,13 +59,11 @@ impl NodePlan {
         data: Option<PathBuf>,
     ) -> Result<NodePlan, Vec<Problem>> {
         providers::resolve(&mut properties, settings::PROCESS_KEYS)?;
-        for (setting, why) in refusals::refusals(&properties) {
-            warn!("Apache Kafka would not start with this `{setting}`: {why}");
-        }
         let mut reader = Reader { problems: Vec::new() };
-        reader.node_id(node, properties.take("node.id"));
         let roles = properties.take("process.roles");
         let (is_broker, is_controller) = reader.roles(roles.as_ref());
+        reader.problems.extend(refusals::refusals(&properties, (is_broker, is_controller)));
+        reader.node_id(node, properties.take("node.id"));
         let named = properties.take("controller.quorum.voters").filter(|given| !given.value.is_empty());
         let addresses = properties.take("controller.quorum.bootstrap.servers").filter(|_| named.is_none());
         let (voters, bootstrap) = match (named, &addresses) {
@@ -76,8 +71,8 @@ impl NodePlan {
             (None, Some(given)) => (Vec::new(), reader.endpoints(given)),
             (voters, _) => (reader.voters(voters), Vec::new()),
         };
-        let names = properties.take("controller.listener.names").filter(|given| !given.value.is_empty());
-        let names = names.map_or_else(|| CONTROLLER_LISTENER.to_owned(), |given| given.value.to_uppercase());
+        let names = properties.take("controller.listener.names").map(|given| given.value.to_uppercase());
+        let names = names.unwrap_or_default();
         let protocols = properties.take("listener.security.protocol.map");
         let given = properties.take("listeners");
         let listeners = reader.listeners(given.clone());
@@ -89,9 +84,11 @@ impl NodePlan {
         let (of_controller, of_broker): (Listeners, Listeners) =
             listeners.into_iter().partition(is_of_controller);
         let listeners = if is_broker { reader.broker(of_broker, &advertised) } else { Vec::new() };
-        let inter_broker = reader.inter_broker(properties.take("inter.broker.listener.name"), &listeners);
-        let bind = of_controller.into_iter().next().map(|(_, endpoint)| endpoint);
-        let controller = is_controller.then(|| reader.controller(node, bind, &voters)).flatten();
+        let inter_broker = properties.take("inter.broker.listener.name");
+        let inter_broker =
+            inter_broker.map_or_else(|| "PLAINTEXT".to_owned(), |given| given.value.to_uppercase());
+        let own = of_controller.into_iter().next();
+        let controller = is_controller.then(|| reader.controller(node, own, &voters)).flatten();
         if let Some(given) = roles.filter(|given| given.value.trim() == "broker") {
             reader.is_no_voter(node, &given, &voters);
         }
@@ -155,8 +152,7 @@ impl Reader {
     }
 
     fn missing(&mut self, key: &str, example: &str) {
-        let origin = Origin::Flag("--config FILE".to_owned());
-        self.problems.push(Problem::new(&origin, format!("`{key}` is missing")).help(example));
+        self.problems.push(Problem::new(&Origin::any_file(), format!("`{key}` is missing")).help(example));
     }
 
     fn node_id(&mut self, node: NodeId, given: Option<Given>) {
@@ -243,7 +239,7 @@ impl Reader {
             .collect();
         let Some(given) = protocols.or(given) else { return };
         for (name, _) in listeners {
-            // A listener without a row is named after its protocol. Any other name stands for PLAINTEXT.
+            // A listener without a row is named after its protocol.
             let protocol = protocols_of.get(name.as_str()).copied().unwrap_or(name);
             if ["SSL", "SASL_PLAINTEXT", "SASL_SSL"].contains(&protocol) {
                 self.push(
@@ -264,7 +260,13 @@ impl Reader {
         }
         for listener in given.value.split(',').map(str::trim) {
             match listener.split_once("://").map(|(name, rest)| (name, settings::endpoint(&given, rest))) {
-                Some((name, Ok(endpoint))) => listeners.push((name.to_uppercase(), endpoint)),
+                Some((name, Ok(endpoint))) => {
+                    let listener = (name.to_uppercase(), endpoint);
+                    // Kafka drops an entry that is repeated.
+                    if !listeners.contains(&listener) {
+                        listeners.push(listener);
+                    }
+                }
                 Some((_, Err(problem))) => self.problems.push(problem),
                 None => {
                     let help = "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093";
@@ -275,28 +277,15 @@ impl Reader {
         listeners
     }
 
-    /// If the broker has no listener of Kafka's default name, brokers use the first.
-    fn inter_broker(&mut self, given: Option<Given>, listeners: &[Listening]) -> String {
-        let Some(given) = given else { return "PLAINTEXT".to_owned() };
-        let name = given.value.to_uppercase();
-        if !listeners.is_empty() && listeners.iter().all(|at| at.name != name) {
-            let help = "use one of `listeners` that is not a controller listener";
-            self.push(&given, format!("`{}` is not a listener of the broker", given.value), help);
-        }
-        name
-    }
-
     fn broker(&mut self, listeners: Listeners, advertised: &Listeners) -> Vec<Listening> {
         if listeners.is_empty() {
             self.missing("listeners", "listeners = PLAINTEXT://127.0.0.1:9092");
         }
         let mut found = Vec::new();
         for (name, bind) in listeners {
-            let told = advertised.iter().find(|(known, _)| *known == name);
-            // Files of earlier releases may advertise the first listener under another name.
-            let told = told.or(advertised.first().filter(|_| found.is_empty())).map(|(_, at)| at.clone());
-            let is_nowhere = ["0.0.0.0", "::"].contains(&&*bind.host);
-            if told.is_none() && !found.is_empty() && (is_nowhere || !advertised.is_empty()) {
+            let told = advertised.iter().find(|(known, _)| *known == name).map(|(_, at)| at.clone());
+            // Kafka starts with these, but has no address for their clients.
+            if told.is_none() && (!advertised.is_empty() || &*bind.host == "::" && !found.is_empty()) {
                 warn!("the listener {name} is ignored: it is not in `advertised.listeners`");
             } else {
                 found.push(self.listening(name, bind, told));
@@ -328,7 +317,7 @@ impl Reader {
     fn controller(
         &mut self,
         node: NodeId,
-        bind: Option<Endpoint>,
+        own: Option<(String, Endpoint)>,
         voters: &[(NodeId, Endpoint)],
     ) -> Option<Listening> {
         let voter = voters.iter().find(|(id, _)| *id == node).map(|(_, endpoint)| endpoint.clone());
@@ -339,11 +328,7 @@ impl Reader {
             }
             return None;
         };
-        Some(Listening {
-            name: CONTROLLER_LISTENER.to_owned(),
-            bind: bind.map_or_else(|| advertised.clone(), bindable),
-            advertised,
-        })
+        own.map(|(name, bind)| Listening { name, bind: bindable(bind), advertised })
     }
 
     /// Kafka's rule, too: the others would wait for the vote of somebody who has none.
@@ -469,7 +454,8 @@ min.insync.replicas=2
             .replace("min.insync.replicas=2", "min.insync.replica=2")
             .replace("127.0.0.1:9092", "127.0.0.1");
         let problems = problems(&text);
-        let places: Vec<&str> = problems.iter().filter_map(|problem| problem.get(..3)).collect();
+        let mut places: Vec<&str> = problems.iter().filter_map(|problem| problem.get(..3)).collect();
+        places.dedup();
         assert_eq!(places[..4], ["f:1", "f:2", "f:3", "f:9"], "{problems:#?}");
         assert!(
             problems.iter().any(|one| one.contains("did you mean `min.insync.replicas`?")),
@@ -483,8 +469,27 @@ min.insync.replicas=2
         assert!(problems(&everywhere)[0].contains("advertised.listeners"));
         let told = format!("{everywhere}advertised.listeners=PLAINTEXT://example:9092\n");
         assert!(read(&told).is_ok());
-        let renamed = read(&told.replace("PLAINTEXT://example", "OTHER://example")).expect("no problem");
-        assert_eq!(renamed.listeners[0].advertised, Endpoint::new("example", 9092));
+        let renamed = problems(&told.replace("PLAINTEXT://example", "OTHER://example"));
+        assert!(renamed[0].starts_with("f:10: `advertised.listeners` has OTHER"), "{renamed:#?}");
+    }
+
+    #[test]
+    fn settings_that_kafka_refuses_are_refused_at_their_line() {
+        for (line, expected) in [
+            ("num.io.threads=0", "`num.io.threads` = `0`: expected a number in 1.."),
+            ("log.cleanup.policy=compact,", "`log.cleanup.policy` = `compact,`: there is a comma too many"),
+            ("log.retention.hours=0", "would retain nothing"),
+            ("replica.lag.time.max.ms=400", "must be at most replica.lag.time.max.ms=400"),
+            (
+                "group.consumer.session.timeout.ms=10000",
+                "group.consumer.min.session.timeout.ms=45000 must be",
+            ),
+        ] {
+            let problems = problems(&format!("{GOOD}{line}\n"));
+            let is_right = |one: &String| one.starts_with("f:10: ") && one.contains(expected);
+            assert!(problems.iter().any(is_right), "{problems:#?}");
+        }
+        assert!(read(&format!("{GOOD}log.retention.hours=0\nlog.retention.ms=1000\n")).is_ok());
     }
 
     #[test]

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tracing::warn;
 use tribunal_engine::broker::BrokerSettings;
 use tribunal_engine::config::BrokerConfig;
 use tribunal_engine::controller::ControllerSettings;
@@ -91,19 +90,8 @@ impl NodePlan {
 
     /// The sockets of the broker; first the one that brokers use.
     fn sockets(&self) -> Result<Vec<(&Listening, std::net::TcpListener)>, ServeError> {
-        let mut sockets = Vec::new();
-        for at in &self.listeners {
-            match listen(&at.bind) {
-                Ok(socket) => sockets.push((at, socket)),
-                Err(source) if sockets.is_empty() => {
-                    return Err(ServeError::Listen { endpoint: at.bind.clone(), source });
-                }
-                // Earlier releases opened only the first, and their files must go on working.
-                Err(error) => {
-                    warn!("the listener {} is ignored: cannot listen on {}: {error}", at.name, at.bind);
-                }
-            }
-        }
+        let opened = self.listeners.iter().map(|at| Ok((at, socket(&at.bind)?)));
+        let mut sockets = opened.collect::<Result<Vec<_>, ServeError>>()?;
         sockets.sort_by_key(|(at, _)| at.name != self.inter_broker);
         Ok(sockets)
     }

@@ -215,7 +215,14 @@ impl Arguments {
             ("offsets.topic.num.partitions", "4"),
             ("transaction.state.log.num.partitions", "4"),
         ];
-        for (name, value) in own.into_iter().chain(SHORTENED.into_iter().filter(|_| !self.real_time)) {
+        // A minimum in the file could exclude the shorter value.
+        let has_minimum = |name: &str| {
+            name.strip_prefix("group.consumer.")
+                .is_some_and(|rest| properties.get(&format!("group.consumer.min.{rest}")).is_some())
+        };
+        let shortened: Vec<_> =
+            SHORTENED.into_iter().filter(|(name, _)| !self.real_time && !has_minimum(name)).collect();
+        for (name, value) in own.into_iter().chain(shortened) {
             properties.add_default("try", name, value);
         }
         ClusterPlan::new(file.brokers, None, 0, properties, true)

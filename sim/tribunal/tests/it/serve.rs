@@ -249,7 +249,7 @@ fn a_node_whose_port_is_taken_leaves_no_directory() {
     let file = folder.join("server.properties");
     let text = format!(
         "process.roles=broker\nnode.id=5\nlisteners=PLAINTEXT://127.0.0.1:{port}\n\
-         controller.quorum.voters=1@127.0.0.1:1\nlog.dirs={}\n",
+         controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@127.0.0.1:1\nlog.dirs={}\n",
         folder.join("data").display()
     );
     fs::write(&file, text).expect("written");
@@ -534,7 +534,7 @@ fn a_directory_of_apache_kafka_is_refused_as_such_and_stays_as_it_is() {
         also.into_iter().for_each(|name| fs::write(data.join(name), "").expect("written"));
         let settings = format!(
             "process.roles=broker\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\n\
-             controller.quorum.voters=2@127.0.0.1:1\nlog.dirs={}\n",
+             controller.listener.names=CONTROLLER\ncontroller.quorum.voters=2@127.0.0.1:1\nlog.dirs={}\n",
             data.display()
         );
         fs::write(&file, settings).expect("written");
@@ -645,6 +645,20 @@ fn listeners_between_semicolons_are_named_as_such() {
     let (code, said) = refused(&["--node", "1", "--config", file.to_str().expect("UTF-8")]);
     assert_eq!(code, Some(2));
     assert!(said.contains(":5: listeners are separated by `;`"), "{said}");
+}
+
+#[test]
+fn a_second_listener_whose_port_is_taken_stops_the_node() {
+    let taken = TcpListener::bind(("127.0.0.1", 0)).expect("a free port");
+    let address = taken.local_addr().expect("an address");
+    let (file, data) = lone_node(&folder("second-listener"));
+    let text = fs::read_to_string(&file).expect("readable");
+    let text = text.replace(",CONTROLLER://", &format!(",X://{address},CONTROLLER://"))
+        + "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,X:PLAINTEXT,CONTROLLER:PLAINTEXT\n";
+    fs::write(&file, text).expect("written");
+    let (code, said) = refused(&["--node", "1", "--config", file.to_str().expect("UTF-8")]);
+    assert!(code == Some(2) && said.contains(&format!("cannot listen on {address}")), "{said}");
+    assert!(!data.exists(), "nothing was made");
 }
 
 /// Writes the file of node 1, which is the whole cluster. Gives that file and its data directory.
@@ -1332,7 +1346,8 @@ fn brokers_find_their_controller_and_give_each_client_the_addresses_of_its_liste
              controller.quorum.bootstrap.servers=${{file:{folder}/provided:controller}}\n\
              listeners=outside://127.0.0.1:{outside},INSIDE://127.0.0.1:{inside}{more}\n\
              advertised.listeners=OUTSIDE://outside-{node}.invalid:1,INSIDE://127.0.0.1:{inside}\n\
-             inter.broker.listener.name=INSIDE\n"
+             listener.security.protocol.map=OUTSIDE:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+             controller.listener.names=CONTROLLER\ninter.broker.listener.name=INSIDE\n"
         );
         fs::write(&file, text).expect("written");
         let served = Served::start(&["--node", &node.to_string(), "--config", file.to_str().expect("UTF-8")]);
@@ -1369,7 +1384,7 @@ fn a_single_node_finds_its_data_after_its_file_has_changed() {
         let text = format!(
             "process.roles=broker,controller\nlog.dirs={folder}/{first},{folder}/{second}\n\
              listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}\n\
-             controller.quorum.bootstrap.servers=127.0.0.1:{controller}\n"
+             controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=127.0.0.1:{controller}\n"
         );
         fs::write(&file, text).expect("written");
     };
