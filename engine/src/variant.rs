@@ -30,7 +30,6 @@ pub enum Truncation {
 
 /// What a stream processing application does wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum StreamsBug {
     /// Nothing.
     #[default]
@@ -47,7 +46,6 @@ pub enum StreamsBug {
 
 /// What a mirror does wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum MirrorBug {
     /// Nothing.
     #[default]
@@ -66,7 +64,6 @@ pub enum MirrorBug {
 
 /// What a connector that captures a database does wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum CaptureBug {
     /// Nothing.
     #[default]

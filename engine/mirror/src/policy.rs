@@ -4,7 +4,6 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 
 /// `replication.policy.class`, with its settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Policy {
     /// `IdentityReplicationPolicy`: topics keep their names, except heartbeats.
     pub is_identity: bool,

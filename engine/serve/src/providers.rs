@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tribunal_engine::config::properties::{decode, lines};
+use tribunal_engine::config::properties::lines;
 use tribunal_engine::config::{Scope, key, unbuilt::in_millis};
 use tribunal_engine::driver::real::FileLimit;
 
@@ -45,8 +45,9 @@ fn resolved(properties: &ServerProperties, mut rest: &str) -> Result<String, Str
 }
 
 fn provide(class: &str, what: &str) -> Result<String, String> {
-    let read = |path: &Path| match FileLimit::SETTINGS.read(path) {
-        Ok(bytes) => Ok(decode(&bytes).trim().to_owned()),
+    // Kafka's providers read UTF-8, also in a properties file.
+    let read = |path: &Path| match FileLimit::SETTINGS.read_text(path) {
+        Ok(text) => Ok(text.trim().to_owned()),
         Err(error) => Err(format!("cannot read {}: {error}", path.display())),
     };
     let (path, name) = what.rsplit_once(':').unwrap_or(("", what));

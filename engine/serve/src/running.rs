@@ -152,19 +152,11 @@ pub struct Running {
 }
 
 impl Running {
-    /// Starts every process.
+    /// Starts every process. Each gives its metrics to `publish`.
     ///
     /// # Errors
     /// If the system refuses a thread, or enough files. What had started is stopped.
-    pub fn start(open: members::Open, on_event: &EventListener) -> Result<Running, ServeError> {
-        Running::start_with_metrics(open, on_event, None)
-    }
-
-    /// The same, and every process gives its metrics to `publish`.
-    ///
-    /// # Errors
-    /// As for [`Running::start`].
-    pub fn start_with_metrics(
+    pub fn start(
         open: members::Open,
         on_event: &EventListener,
         publish: Option<&Publish>,
@@ -205,9 +197,8 @@ impl Running {
                 let tell = Arc::new(move |report| drop(waker.send(Wake::Report(report))));
                 let settings =
                     ProcessSettings { name: name.clone(), role, listener, directory: path.clone() };
-                let started =
-                    Process::start_with_metrics(settings, others, on_event.clone(), tell, publish.cloned())
-                        .map_err(ServeError::System);
+                let started = Process::start(settings, others, on_event.clone(), tell, publish.cloned())
+                    .map_err(ServeError::System);
                 match started {
                     Ok(process) => running.processes.insert(name.clone(), process),
                     Err(error) => {

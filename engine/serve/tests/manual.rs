@@ -19,7 +19,7 @@ fn started(data: &Path, tell: &Sender<Event>) -> Running {
     let open = plan.open(&Data::Kept(data.to_owned())).expect("free ports");
     let tell = tell.clone();
     let hear: EventListener = Arc::new(move |_, fact| drop(fact.map(|event| tell.send(event.clone()))));
-    Running::start(open, &hear).expect("threads")
+    Running::start(open, &hear, None).expect("threads")
 }
 
 fn start_and_stop(data: &Path) {

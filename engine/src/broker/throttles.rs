@@ -9,8 +9,7 @@
 
 use super::Broker;
 use super::meter::{Meter, Windows};
-use crate::config::ThrottleConfig;
-use crate::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED, is_listed};
+use crate::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED, ThrottleConfig, is_listed};
 use crate::id::{NodeId, TopicPartition};
 use crate::metadata::MetadataImage;
 use crate::time::Instant;

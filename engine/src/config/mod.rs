@@ -9,8 +9,8 @@ mod client_keys;
 mod described;
 mod group;
 pub mod kafka;
-pub mod key;
-pub mod keys;
+mod key;
+mod keys;
 pub mod librdkafka;
 mod log;
 mod membership;
@@ -19,6 +19,7 @@ pub mod nearest;
 pub mod properties;
 pub mod refusals;
 pub mod secrets;
+pub mod text;
 pub mod throttle;
 mod transactions;
 mod typed;
@@ -35,8 +36,6 @@ pub use keys::KEYS;
 pub use log::{CleanupPolicy, LogConfig, TimestampType};
 pub use membership::{Assignor, GroupProtocol, MembershipConfig};
 pub use metadata_log::MetadataLogConfig;
-pub use refusals::{Refusal, refusals};
-pub use throttle::ThrottleConfig;
 pub use transactions::TransactionConfig;
 pub use typed::{
     BrokerConfig, ConsumerConfig, OffsetReset, Partitioner, ProducerConfig, QuorumConfig, TopicConfig,

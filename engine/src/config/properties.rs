@@ -13,8 +13,6 @@ use super::nearest::is_slip;
 use super::secrets::{self, HIDDEN};
 use super::{KEYS, librdkafka};
 
-/// Some editors begin a file with it.
-const BYTE_ORDER_MARK: char = '\u{feff}';
 /// The most of a name before its first dot.
 const WORD_BYTES_MAX: usize = 64;
 const NO_NAME: &str = "a value without a name";
@@ -31,24 +29,6 @@ pub struct Line {
     /// Whether it looks like a setting. Java reads any line as one, also a password that was pasted on a line of its own or without
     /// its `=`. So no message may show the name of another line.
     pub is_setting: bool,
-}
-
-/// The text of a file, whatever saved it: UTF-8, UTF-16 if a byte-order mark says so, and anything else is ISO-8859-1, as
-/// all of it is for Java.
-#[must_use]
-pub fn decode(bytes: &[u8]) -> String {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]]));
-        char::decode_utf16(units).map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
-    };
-    match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        _ => match std::str::from_utf8(bytes) {
-            Ok(text) => text.trim_start_matches(BYTE_ORDER_MARK).to_owned(),
-            Err(_) => bytes.iter().copied().map(char::from).collect(),
-        },
-    }
 }
 
 /// Every setting of a text, in its order.
@@ -379,22 +359,6 @@ mod tests {
     fn a_no_break_space_is_no_blank() {
         assert_eq!(one("acks\u{a0}=1"), Ok(("acks\u{a0}".to_owned(), "1".to_owned())));
         assert_eq!(one("acks=\u{a0}1 "), Ok(("acks".to_owned(), "\u{a0}1".to_owned())));
-    }
-
-    #[test]
-    fn a_file_is_read_however_it_was_saved() {
-        let text = "# f\u{fc}r\na=b\n";
-        let utf16 = |unit: fn(u16) -> [u8; 2]| -> Vec<u8> { text.encode_utf16().flat_map(unit).collect() };
-        let latin1: Vec<u8> = text.chars().map(|c| u8::try_from(u32::from(c)).expect("Latin-1")).collect();
-        for bytes in [
-            text.as_bytes().to_vec(),
-            [&[0xef, 0xbb, 0xbf], text.as_bytes()].concat(),
-            [&[0xff, 0xfe], &*utf16(u16::to_le_bytes)].concat(),
-            [&[0xfe, 0xff], &*utf16(u16::to_be_bytes)].concat(),
-            latin1,
-        ] {
-            assert_eq!(decode(&bytes), text, "{bytes:?}");
-        }
     }
 
     #[test]

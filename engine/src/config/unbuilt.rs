@@ -4,7 +4,6 @@
 //! that would change what is promised are not passed over but refused by name.
 
 use super::kafka::{SETTINGS, setting};
-pub use super::secrets::is_secret;
 use super::{KEYS, Scope, key};
 
 /// Settings of earlier releases, of other distributions and of plugins. One that ends in `.` stands for all that start so.
@@ -131,6 +130,7 @@ pub fn in_millis(name: &str, value: &str) -> Option<(&'static str, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::secrets::is_secret;
 
     #[test]
     fn what_promises_something_is_not_passed_over() {

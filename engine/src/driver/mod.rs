@@ -8,7 +8,7 @@
 //! [`mailbox`]. [`boot`] recovers what is on disk and starts a broker or a controller.
 
 mod alarm;
-pub mod boot;
+mod boot;
 mod connection;
 mod files;
 mod gate;
@@ -17,7 +17,7 @@ mod limits;
 mod mailbox;
 mod node;
 mod peer;
-pub mod platform;
+pub(crate) mod platform;
 mod preparing;
 #[cfg(feature = "serve")]
 pub mod real;

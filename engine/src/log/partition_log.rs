@@ -346,20 +346,25 @@ impl PartitionLog {
         self.append(&batch.with_position(self.end_offset(), epoch), emit, io)
     }
 
-    /// Appends what the leader sent, as it is.
-    ///
-    /// # Errors
-    /// [`AppendError`] if the batch does not begin at the log end offset or its epoch is below the latest. No batch
-    /// is taken then; a gap is taken where [`PartitionLog::allow_gaps_before`] said so. An empty log takes a batch that begins before it and ends behind, and begins with it.
+    /// Appends a fetch of one batch.
+    #[cfg(test)]
     #[expect(clippy::needless_pass_by_value, reason = "the log takes the batch, whoever wrote it")]
-    pub fn append_as_follower(&mut self, batch: RecordBatch, io: &mut LogIo) -> Result<BatchId, AppendError> {
+    pub(crate) fn append_as_follower(
+        &mut self,
+        batch: RecordBatch,
+        io: &mut LogIo,
+    ) -> Result<BatchId, AppendError> {
         let id = self.copy(&batch, LogIo::push, io)?;
         self.end_fetch(io);
         Ok(id)
     }
 
-    /// The same for one of the batches that a fetch has brought; [`PartitionLog::end_fetch`] or a sync comes after the last. As in
-    /// Kafka they are written together and share one flush, so a follower keeps up however small the batches are.
+    /// Appends one of the batches that a fetch has brought, as it is; [`PartitionLog::end_fetch`] or a sync comes after the last. As
+    /// in Kafka they are written together and share one flush, so a follower keeps up however small the batches are.
+    ///
+    /// # Errors
+    /// [`AppendError`] if the batch does not begin at the log end offset or its epoch is below the latest. No batch
+    /// is taken then; a gap is taken where [`PartitionLog::allow_gaps_before`] said so. An empty log takes a batch that begins before it and ends behind, and begins with it.
     pub(crate) fn append_fetched(
         &mut self,
         batch: &RecordBatch,

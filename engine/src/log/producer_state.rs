@@ -31,7 +31,7 @@ use crate::time::{Duration, Timestamp};
 
 /// How many batches of a producer a retry is compared with (Kafka's `ProducerStateEntry.NUM_BATCHES_TO_RETAIN`):
 /// as many as an idempotent producer may have in flight.
-pub const BATCHES_KEPT: usize = 5;
+pub(crate) const BATCHES_KEPT: usize = 5;
 /// Most steps an entry holds. A producer within its limits has at most [`BATCHES_KEPT`] batches that are not committed,
 /// for each epoch in which it gave up waiting.
 const STEPS_MAX: usize = 4 * BATCHES_KEPT;

@@ -3,7 +3,7 @@
 //! Near the end of the log every batch is known and a plan reads exactly what is wanted. Before that the sparse
 //! index bounds it: the plan begins and ends a little too early and too late, and [`ReadTrim::apply`] cuts what was
 //! read to whole batches. No bytes are copied either way. Who only sends the bytes on need not have them read
-//! ([`ReadPlan::to_send`]): the disk then finds the same batches by their heads.
+//! (`ReadPlan::into_send`): the disk then finds the same batches by their heads.
 
 use bytes::Bytes;
 
@@ -30,11 +30,6 @@ pub struct ReadPlan {
 impl ReadPlan {
     /// The [`DiskOp::ReadToSend`] that yields the same batches. Bytes it yields are to be trimmed, too.
     #[must_use]
-    pub fn to_send(&self) -> DiskOp {
-        self.clone().into_send()
-    }
-
-    /// The same for who needs the plan no more.
     pub(crate) fn into_send(self) -> DiskOp {
         match self.op {
             DiskOp::Read { file, position, length } => {

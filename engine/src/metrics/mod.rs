@@ -58,7 +58,6 @@ pub struct TopicMetrics {
 
 /// The metrics of a broker. Only its leader counts a partition, so nobody counts one without a leader.
 #[derive(Clone, PartialEq, Debug, Default)]
-#[non_exhaustive]
 pub struct BrokerMetrics {
     /// The topics that clients have used.
     pub topics: BTreeMap<TopicName, TopicMetrics>,
@@ -80,7 +79,6 @@ pub struct BrokerMetrics {
 
 /// A partition, as its leader reports it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct PartitionMetrics {
     /// Its high watermark.
     pub high_watermark: Offset,
@@ -114,7 +112,6 @@ impl PartitionMetrics {
 
 /// The metrics of a controller. As in Kafka, a standby reports the metadata that it has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct ControllerMetrics {
     /// `ActiveControllerCount`.
     pub is_active: bool,

@@ -12,7 +12,7 @@
 pub mod conformance;
 mod file;
 pub mod mem;
-pub mod progress;
+mod progress;
 
 use std::cmp::Ordering;
 use std::fmt;

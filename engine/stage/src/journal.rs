@@ -14,7 +14,6 @@ const ENTRIES_MAX: usize = 200_000;
 
 /// A `client` is the index of the ports that it has used.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 #[expect(missing_docs, reason = "the fields are those of Kafka's protocol")]
 pub enum Fact {
     /// A fetch response carried the offsets from `from` up to, but without, `to`.

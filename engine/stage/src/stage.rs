@@ -130,7 +130,7 @@ impl Shared {
                     facts.into_iter().for_each(|fact| self.note(fact));
                 }
                 ProcessMessage::Report(start, report) => {
-                    self.change(node, |node| node.on_event(start, report))
+                    self.change(node, |node| node.on_event(start, report));
                 }
             }
         }

@@ -155,9 +155,7 @@ impl Rules {
 
 /// An error has its line.
 fn of_file(file: &str, text: &str) -> Result<Vec<Rule>, (usize, String)> {
-    let documents = yaml::parse(text.trim_start_matches('\u{feff}'))
-        .map_err(|problem| (problem.line, problem.message))?
-        .documents;
+    let documents = yaml::parse(text).map_err(|problem| (problem.line, problem.message))?.documents;
     let listed = documents.iter().filter_map(|document| document.get("items")).flat_map(Node::items);
     let groups =
         documents.iter().chain(listed).filter_map(|one| one.get("groups").or_else(|| one.get("spec/groups")));

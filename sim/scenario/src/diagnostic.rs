@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
-pub use tribunal_engine::config::nearest::{list, nearest, suggest};
+pub(crate) use tribunal_engine::config::nearest::{list, nearest, suggest};
 
 use super::bundle::{Bundle, place};
 use super::codes::Code;

@@ -5,6 +5,7 @@
 use std::fmt;
 
 use toml::{Table, Value};
+use toml_writer::ToTomlKey as _;
 use tribunal_engine::config::Properties;
 
 use super::bundle::Bundle;
@@ -184,14 +185,10 @@ fn config(properties: &Properties) -> Value {
 /// As people write scenarios: a header for each topic, client and fault, and everything below it in one line.
 impl fmt::Display for Draft {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let key = |key: &str| {
-            let is_bare = key.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'));
-            if is_bare { key.to_owned() } else { Value::from(key).to_string() }
-        };
         let mut section = |header: &str, table: &Table| {
             write!(formatter, "{header}")?;
             let mut own = table.iter().filter(|(_, value)| !header.is_empty() || !value.is_table());
-            own.try_for_each(|(name, value)| writeln!(formatter, "{} = {value}", key(name)))
+            own.try_for_each(|(name, value)| writeln!(formatter, "{} = {value}", name.to_toml_key()))
         };
         section("", &self.0)?;
         let filled =
@@ -202,7 +199,7 @@ impl fmt::Display for Draft {
                 continue;
             }
             for (name, table) in table.iter().filter_map(|(name, value)| Some((name, value.as_table()?))) {
-                section(&format!("\n[{kind}.{}]\n", key(name)), table)?;
+                section(&format!("\n[{kind}.{}]\n", name.to_toml_key()), table)?;
             }
         }
         Ok(())

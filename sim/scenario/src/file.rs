@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use tribunal_engine::config::properties;
+use tribunal_engine::config::text;
 
 use super::{Diagnostic, Diagnostics, Scenario, limits, parse_with, unreadable};
 
@@ -14,7 +14,7 @@ use super::{Diagnostic, Diagnostics, Scenario, limits, parse_with, unreadable};
 pub fn load(path: &Path) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
     let name = path.display().to_string();
     let refused = |why: &str, help: String| {
-        let mut problems = unreadable(&name, "", 0, why);
+        let mut problems = unreadable(&name, why);
         problems.problems.iter_mut().for_each(|problem| problem.help = Some(help.clone()));
         problems
     };
@@ -28,11 +28,8 @@ pub fn load(path: &Path) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
             format!("`tribunal list {name}` shows the scenarios in it"),
         ));
     }
-    let bytes = read_file(path).map_err(|error| unreadable(&name, "", 0, &error.to_string()))?;
-    let text = String::from_utf8(bytes).map_err(|error| {
-        let good = error.utf8_error().valid_up_to();
-        unreadable(&name, &String::from_utf8_lossy(error.as_bytes()), good, "this byte is not UTF-8")
-    })?;
+    let bytes = read_file(path).map_err(|error| unreadable(&name, &error.to_string()))?;
+    let text = text::unicode(&bytes).map_err(|error| unreadable(&name, &error.to_string()))?;
     parse_in(path.parent().unwrap_or(Path::new("")), &name, &text)
 }
 
@@ -56,10 +53,9 @@ pub fn parse_in(
                 ErrorKind::NotFound => "there is no such file".to_owned(),
                 _ => error.to_string(),
             })
-            .and_then(|bytes| match std::str::from_utf8(&bytes) {
-                Err(_) if file.ends_with(".toml") => Err("it is not UTF-8".to_owned()),
-                Ok(_) if file.ends_with(".toml") => Ok(properties::decode(&bytes)),
-                _ => tribunal_settings::decode(file, &bytes),
+            .and_then(|bytes| match file.ends_with(".toml") {
+                true => text::unicode(&bytes).map_err(|error| error.to_string()),
+                false => tribunal_settings::decode(file, &bytes),
             })
     })
 }

@@ -69,7 +69,7 @@ pub const FILE_MAX: usize = 256 << 10;
 /// Every problem of the text.
 pub fn parse(file_name: &str, text: &str) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
     if text.len() > FILE_MAX {
-        return Err(unreadable(file_name, "", 0, &limits::FILE.exceeded().to_string()));
+        return Err(unreadable(file_name, &limits::FILE.exceeded().to_string()));
     }
     parse_bundle(file_name, &Bundle::carried_by(text), None)
 }
@@ -84,7 +84,7 @@ pub fn parse_for(
     program: &plan::OwnProgram,
 ) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
     if text.len() > FILE_MAX {
-        return Err(unreadable(file_name, "", 0, &limits::FILE.exceeded().to_string()));
+        return Err(unreadable(file_name, &limits::FILE.exceeded().to_string()));
     }
     parse_bundle(file_name, &Bundle::carried_by(text), Some(program))
 }
@@ -138,11 +138,10 @@ pub(crate) fn example_files() -> Vec<std::path::PathBuf> {
     paths.filter(|path| path.extension().is_some_and(|ending| ending == "toml")).collect()
 }
 
-fn unreadable(name: &str, text: &str, at: usize, why: &str) -> Diagnostics {
-    let mut sink = Sink::new(text);
+fn unreadable(name: &str, why: &str) -> Diagnostics {
+    let mut sink = Sink::new("");
     let problem =
         TextProblem::new(codes::FILE, 0..0, format!("cannot read the scenario: {why}")).label("here");
-    let problem = if text.is_empty() { problem } else { problem.help("save the file as UTF-8") };
-    sink.push(Span { start: at, end: at + 1 }, problem);
+    sink.push(Span { start: 0, end: 1 }, problem);
     sink.finish(name)
 }

@@ -1,17 +1,24 @@
 //! Takes secrets out of a scenario's text before anybody sees it: the text goes into reports, artifacts and messages, and
 //! nothing in a simulation depends on them.
 //!
-//! A file that can be read is read first, so that only values of secrets are replaced. In one that is not valid TOML the lines
+//! A file that can be read is read first, so that only values of secrets are replaced. In one that is not valid TOML the tokens
 //! are searched for names of secrets: its messages show them.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
+use toml_parser::Source;
+use toml_parser::lexer::{Token, TokenKind};
+use toml_writer::{ToTomlValue as _, TomlStringBuilder};
 use tribunal_engine::config::secrets::{self, HIDDEN, is_secret};
 use tribunal_settings::without_secrets;
 
 use super::bundle::{files, is_scenario};
 use super::diagnostic::{Sink, Span};
 use super::tree::{self, Kind, Node, Table};
+
+const BLANKS: [char; 2] = [' ', '\t'];
+const QUOTES: [char; 2] = ['"', '\''];
 
 /// The text of a scenario and the files it carries, without secrets; every line stays where it is.
 pub(crate) fn hide(text: &str) -> String {
@@ -31,7 +38,7 @@ pub(crate) fn hide_file(name: &str, text: &str) -> String {
     }
     let mut sink = Sink::new(text);
     let tree = tree::parse(text, &mut sink);
-    if sink.has_errors() { hide_lines(text) } else { hide_values(&tree, text) }
+    if sink.has_errors() { hide_tokens(text) } else { hide_values(&tree, text) }
 }
 
 /// What stands in place of the text of each value that is or has a secret.
@@ -96,9 +103,9 @@ fn of_node(key: &str, node: &Node, text: &str, values: &mut Replaced, axes: &mut
     values.insert(node.span, replaced.map(|shown| quoted(&shown, lines)));
 }
 
-/// A text in TOML that takes as many lines as before. What JSON escapes, TOML reads.
+/// A text in TOML that takes as many lines as before.
 fn quoted(text: &str, lines: usize) -> String {
-    let quoted = serde_json::Value::from(text).to_string();
+    let quoted = TomlStringBuilder::new(text).as_basic().to_toml_value();
     match lines {
         0 => quoted,
         // A backslash at the end of a line takes line breaks out of the text.
@@ -122,82 +129,81 @@ fn comments(text: &str, shown: &mut String) {
     }
 }
 
-/// The same for a text that cannot be read.
-fn hide_lines(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    let mut goes_on = false;
-    for line in text.split_inclusive('\n') {
-        let content = line.trim_end_matches(['\n', '\r']);
-        if goes_on {
-            goes_on = ends_open(content);
-        } else if content.trim_start().starts_with('#') {
-            comments(content, &mut shown);
-        } else {
-            goes_on = hide_line(content, &mut shown);
-        }
-        shown.push_str(&line[content.len()..]);
-    }
-    shown
-}
-
-/// Appends a line without its secrets; true if the next line belongs to one of them.
-fn hide_line(line: &str, shown: &mut String) -> bool {
-    let mut rest = line;
-    while let Some(start) = rest.find(is_of_name) {
-        let (before, from_name) = rest.split_at(start);
-        shown.push_str(before);
-        let (name, after) = from_name.split_at(from_name.find(|c| !is_of_name(c)).unwrap_or(from_name.len()));
-        shown.push_str(name);
-        rest = after;
-        let Some(value) = value_after(after).filter(|_| is_secret(name)) else { continue };
-        let written = &line[..line.len() - after.len() - name.len()];
-        let is_quoted_name = written.ends_with(['"', '\'']) && after.starts_with(['"', '\'']);
-        shown.push_str(&after[..after.len() - value.len()]);
-        let end = if value.starts_with(['"', '\'']) {
-            shown.push_str(&value[..1]);
-            end_of_text(&value[1..], &value[..1]).map(|end| end + 1)
-        } else if !is_quoted_name && written.matches('"').count() % 2 == 1 {
-            // In a text of the scenario file: as far as the line of the text.
-            [end_of_text(value, "\""), value.find("\\n")].into_iter().flatten().min()
-        } else {
-            None
+/// The same for a text that is not valid TOML. It may be a settings file that was given as a scenario.
+fn hide_tokens(text: &str) -> String {
+    let (mut shown, mut end) = (String::with_capacity(text.len()), 0);
+    for token in Source::new(text).lex() {
+        let (start, content) = (token.span().start(), string_content(text, token));
+        let whole = content.clone().filter(|_| start >= end && follows_secret(&text[..start]));
+        // A name and its value can also be within a string, a comment or a word.
+        let signs = text[start..token.span().end()].match_indices(['=', ':']).map(|(at, _)| start + at + 1);
+        let mut hide = |secret: Range<usize>, end: &mut usize| {
+            shown.extend([&text[*end..secret.start], HIDDEN]);
+            *end = secret.end;
+            shown.extend(text[secret].matches(['\n', '\r']));
         };
-        shown.push_str(HIDDEN);
-        match end.filter(|end| value[*end..].starts_with(['"', '\'', '\\'])) {
-            Some(end) => rest = &value[end..],
-            None => return ends_open(value),
+        whole.into_iter().for_each(|secret| hide(secret, &mut end));
+        for at in signs {
+            if at >= end
+                && follows_secret(&text[..at])
+                && let Some(secret) = value_at(text, at, token, content.as_ref())
+            {
+                hide(secret, &mut end);
+            }
         }
     }
-    shown.push_str(rest);
-    false
+    shown.push_str(&text[end..]);
+    let mut without_comments = String::with_capacity(shown.len());
+    for line in shown.split_inclusive('\n') {
+        match line.trim_start().starts_with('#') {
+            true => comments(line, &mut without_comments),
+            false => without_comments.push_str(line),
+        }
+    }
+    without_comments
 }
 
-fn is_of_name(c: char) -> bool {
-    c.is_ascii_alphanumeric() || ['.', '-', '_'].contains(&c)
+/// What is between the quotes of a token, if it is a string. It need not be closed.
+fn string_content(text: &str, token: Token) -> Option<Range<usize>> {
+    let quotes = match token.kind() {
+        TokenKind::BasicString => "\"",
+        TokenKind::LiteralString => "'",
+        TokenKind::MlBasicString => "\"\"\"",
+        TokenKind::MlLiteralString => "'''",
+        _ => return None,
+    };
+    let start = token.span().start() + quotes.len();
+    let rest = &text[start..token.span().end()];
+    Some(start..start + rest.strip_suffix(quotes).unwrap_or(rest.trim_end()).len())
 }
 
-/// What stands behind the sign that parts a name from its value.
-fn value_after(name: &str) -> Option<&str> {
-    let rest = name.trim_start_matches(['"', '\'']).trim_start();
-    // A table with such a name is none.
-    rest.strip_prefix(['=', ':'])
-        .map(str::trim_start)
-        .filter(|value| !value.is_empty() && !value.starts_with(['{', '[']))
+/// Whether a text ends with the name of a secret, and the sign that parts it from its value.
+fn follows_secret(before: &str) -> bool {
+    let Some(name) = before.trim_end_matches(BLANKS).strip_suffix(['=', ':']) else { return false };
+    let name = name.trim_end_matches(BLANKS).trim_end_matches(QUOTES);
+    name.rsplit(|c: char| !c.is_ascii_alphanumeric() && !".-_".contains(c)).next().is_some_and(is_secret)
 }
 
-/// Where a text that has begun ends: at the first quote without a backslash before it.
-fn end_of_text(text: &str, quote: &str) -> Option<usize> {
-    let mut escaped = false;
-    text.char_indices().find_map(|(at, c)| {
-        let ends = !escaped && quote.starts_with(c);
-        escaped = c == '\\' && !escaped;
-        ends.then_some(at)
-    })
-}
-
-/// Whether a line of a properties file goes on in the next one.
-fn ends_open(line: &str) -> bool {
-    line.chars().rev().take_while(|c| *c == '\\').count() % 2 == 1
+/// The value behind the sign that ends at `at`, as a properties file has it. It is in the `content` of a string, if the sign is.
+fn value_at(text: &str, at: usize, token: Token, content: Option<&Range<usize>>) -> Option<Range<usize>> {
+    let start = text.len() - text[at..].trim_start_matches(BLANKS).len();
+    let is_next_token = start >= token.span().end() && text[start..].starts_with(QUOTES);
+    // A table with such a name is no secret.
+    if is_next_token || text[start..].starts_with(['{', '[']) {
+        return None;
+    }
+    let value = match content.filter(|content| start < content.end) {
+        Some(content) if token.kind() == TokenKind::BasicString => {
+            text[start..content.end].split("\\n").next()?
+        }
+        Some(content) => &text[start..content.end],
+        None => &text[start..],
+    };
+    let goes_on =
+        |line: &str| line.trim_end_matches('\r').chars().rev().take_while(|c| *c == '\\').count() % 2 == 1;
+    let end = value.match_indices('\n').map(|(at, _)| at).find(|at| !goes_on(&value[..*at]));
+    let value = value[..end.unwrap_or(value.len())].trim_end_matches('\r');
+    (!value.is_empty()).then_some(start..start + value.len())
 }
 
 #[cfg(test)]
@@ -246,6 +252,38 @@ mod tests {
         ] {
             assert_eq!(hide(text), expected);
             assert_eq!(hide(expected), expected, "once is enough");
+        }
+    }
+
+    #[test]
+    fn a_secret_is_hidden_in_a_text_that_is_not_toml() {
+        for (text, expected) in [
+            (
+                "a = { \"key.password\" = \"p\\\"q\", b = 1 }",
+                "a = { \"key.password\" = \"(hidden)\", b = 1 }",
+            ),
+            ("key.password = 'p\r\nb = 1", "key.password = '(hidden)\r\nb = 1"),
+            ("key.password = p,q}#r", "key.password = (hidden)"),
+            ("key.password = \"\"\"p\nq\"\"\"\nb = 1", "key.password = \"\"\"(hidden)\n\"\"\"\nb = 1"),
+            (
+                "password: p q\npassword:p\n\"password\": \"p\",",
+                "password: (hidden)\npassword:(hidden)\n\"password\": \"(hidden)\",",
+            ),
+            ("a = \"b=1\\nkey.password=p\\nc=1\"", "a = \"b=1\\nkey.password=(hidden)\\nc=1\""),
+            (
+                "a = \"\"\"\n# password p\nkey.password='p'\nb=1",
+                "a = \"\"\"\n# (hidden)\nkey.password=(hidden)\nb=1",
+            ),
+            ("a = \"b, c = { \"password\" = \"p\" }", "a = \"b, c = { \"password\" = \"(hidden)\" }"),
+            ("a = 1 # password=p", "a = 1 # password=(hidden)"),
+            (
+                "password-resets = { partitions = 2 }\npassword =",
+                "password-resets = { partitions = 2 }\npassword =",
+            ),
+        ] {
+            let (text, expected) = (format!("[\n{text}"), format!("[\n{expected}"));
+            assert_eq!(hide(&text), expected);
+            assert_eq!(hide(&expected), expected, "once is enough");
         }
     }
 }

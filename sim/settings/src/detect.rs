@@ -1,6 +1,7 @@
 //! The encoding and the form of a file.
 
 use tribunal_engine::config::properties;
+use tribunal_engine::config::text::{Encoding, Text};
 
 use crate::form::{describe, environment, java_log};
 use crate::yaml;
@@ -48,26 +49,28 @@ pub(crate) fn content(text: &str) -> impl Iterator<Item = (usize, &str)> {
 /// # Errors
 /// If the program that the file is for cannot read it either.
 pub fn decode(file: &str, bytes: &[u8]) -> Result<String, String> {
-    let text = properties::decode(bytes).replace("\r\n", "\n").replace('\r', "\n");
-    match (Form::of(file, &text), bytes) {
-        (Form::Yaml(Err(problem)), _) => Err(format!("line {}: {}", problem.line, problem.message)),
-        (Form::Properties, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) => {
+    let saved = Text::decode(bytes).map_err(|error| error.to_string())?;
+    let text = saved.content.replace("\r\n", "\n").replace('\r', "\n");
+    match (Form::of(file, &text), saved.encoding) {
+        (Form::Yaml(parsed), _) => {
+            saved.unicode().map_err(|error| error.to_string())?;
+            parsed.map(|_| text).map_err(|problem| format!("line {}: {}", problem.line, problem.message))
+        }
+        (Form::Properties, Encoding::Utf16) => {
             Err("it is UTF-16, so Java ignores every setting in it; save it as UTF-8".to_owned())
         }
-        (Form::Properties, [0xef, 0xbb, 0xbf, ..]) => Ok(format!("{BYTE_ORDER_MARK}{text}")),
+        (Form::Properties, Encoding::MarkedUtf8) => Ok(format!("{BYTE_ORDER_MARK}{text}")),
         _ => Ok(text),
     }
 }
 
 /// What Kafka would ignore of a properties file because of its encoding, if anything.
 #[must_use]
-pub fn ignored_by_java(bytes: &[u8]) -> Option<String> {
-    let first = properties::lines(&properties::decode(bytes)).into_iter().next()?;
-    match (bytes, first.setting) {
-        ([0xff, 0xfe, ..] | [0xfe, 0xff, ..], _) => {
-            Some("Kafka ignores every setting of a UTF-16 file".to_owned())
-        }
-        ([0xef, 0xbb, 0xbf, ..], Ok((name, _))) if first.number == 1 && first.is_setting => {
+pub fn ignored_by_java(file: &Text) -> Option<String> {
+    let first = properties::lines(&file.content).into_iter().next()?;
+    match (file.encoding, first.setting) {
+        (Encoding::Utf16, _) => Some("Kafka ignores every setting of a UTF-16 file".to_owned()),
+        (Encoding::MarkedUtf8, Ok((name, _))) if first.number == 1 && first.is_setting => {
             Some(format!("Kafka ignores `{name}` after a byte-order mark"))
         }
         _ => None,

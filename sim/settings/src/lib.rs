@@ -27,7 +27,6 @@ pub use reader::{Entry, Reading, Remark, RemarkKind};
 pub use redact::without_secrets;
 use tribunal_engine::config::Scope;
 pub use unsupported::{Unsupported, unsupported};
-pub use yaml::{YAML_BYTES_MAX, YAML_DEPTH_MAX};
 
 /// A text with settings.
 #[derive(Clone, Copy, Debug)]

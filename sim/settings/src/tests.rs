@@ -171,6 +171,13 @@ fn a_byte_order_mark_hides_the_first_setting_of_a_properties_file_as_in_java() {
 }
 
 #[test]
+fn properties_can_be_latin_1_but_yaml_cannot() {
+    assert_eq!(decode("p", b"group.id=b\xfcro\r\n").as_deref(), Ok("group.id=b\u{fc}ro\n"));
+    let refused = decode("a.yml", b"acks: 1\ngroup.id: b\xfcro\n").expect_err("YAML is Unicode");
+    assert_eq!(refused, "line 2 is not UTF-8; save the file as UTF-8");
+}
+
+#[test]
 fn a_log_has_the_settings_that_differ_from_the_defaults() {
     let log = "connecting with hunter2\napp-1  | 12:00 INFO ProducerConfig - ProducerConfig values: \napp-1  | \tacks = 1\n\
         app-1  | \tclient.id = one\napp-1  | \tenable.idempotence = true\napp-1  | \ttransactional.id = null\n\

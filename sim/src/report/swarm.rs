@@ -2,10 +2,11 @@
 
 use tribunal_results::swarm::{FORMAT, Finding, Swarm, Verdict, Worlds};
 use tribunal_scenario::action;
+use tribunal_worlds::Fixed;
 use tribunal_worlds::Own;
 
 use crate::campaign::shrink::Kind;
-use crate::campaign::swarm::{self, Fixed, Group, Tally};
+use crate::campaign::swarm::{self, Group, Tally};
 use crate::judge::situation::Situation;
 
 /// The verdict and the name of a finding.

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use tribunal_scenario::diagnostic::nearest;
+use tribunal_engine::config::nearest::nearest;
 use tribunal_scenario::{Diagnostic, Diagnostics, Scenario, parse_with, resolved};
 
 /// Every file of the library, by its name relative to it.

@@ -105,9 +105,13 @@ impl Input {
     /// From the content of a file. `key` is the template of the keys.
     ///
     /// # Errors
-    /// If it has no record, or one that is too large.
+    /// If it has no record, or one that is too large, or is UTF-16.
     pub fn new(topic: TopicName, content: &[u8], key: &str) -> Result<Input, String> {
         let (mut lines, mut id_fields) = (Vec::new(), BTreeSet::new());
+        // Records are sent as the bytes that they are.
+        if matches!(content, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
+            return Err("it is UTF-16; save the file as UTF-8".to_owned());
+        }
         let content = content.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(content);
         for (number, line) in (1..)
             .zip(content.split(|byte| *byte == b'\n'))
@@ -179,6 +183,13 @@ mod tests {
         );
         assert_eq!(made("\n{\"id\":1,\"ref\":\"r${n}\"}\r\n"), r#"{"id":1,"ref":"r123000007"}"#);
         assert_eq!(made("not json ${x}"), "not json ${x}");
+    }
+
+    #[test]
+    fn a_byte_order_mark_is_skipped_and_utf_16_is_refused() {
+        assert_eq!(made("\u{feff}a\r\n"), "a");
+        let refused = Input::new("orders".into(), b"\xff\xfea\0\r\0\n\0", "").err().unwrap();
+        assert!(refused.contains("UTF-16"), "{refused}");
     }
 
     #[test]

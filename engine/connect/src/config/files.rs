@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Read as _;
 
 use regex_lite::{Captures, Regex};
+use tribunal_engine::config::text::{self, Text};
 use tribunal_engine::config::{Properties, properties, secrets};
 
 use super::{Settings, is_class};
@@ -14,8 +15,8 @@ use crate::{Error, Value};
 ///
 /// # Errors
 /// [`Error::Config`] with what cannot be read, by line.
-pub fn parse(bytes: &[u8]) -> Result<Properties, Error> {
-    let text = properties::decode(bytes);
+pub fn parse(file: &Text) -> Result<Properties, Error> {
+    let text = &file.content;
     let is_comment = |line: &&str| line.is_empty() || line.starts_with(['/', '*', '#']);
     if text
         .lines()
@@ -23,10 +24,11 @@ pub fn parse(bytes: &[u8]) -> Result<Properties, Error> {
         .find(|line| !is_comment(line))
         .is_some_and(|line| line.starts_with(['{', '[']))
     {
-        return from_json(&text).map_err(|problem| Error::Config(vec![problem]));
+        let text = file.unicode().map_err(|error| error.to_string());
+        return text.and_then(from_json).map_err(|problem| Error::Config(vec![problem]));
     }
     let (mut settings, mut problems) = (Properties::new(), Vec::new());
-    for line in properties::lines(&text) {
+    for line in properties::lines(text) {
         let swallows_secret = |value: &str| {
             text[line.at.clone()].ends_with('\\')
                 && value.split_once('=').is_some_and(|(name, _)| secrets::is_secret(name))
@@ -162,8 +164,9 @@ fn from_file(path: &str, name: &str) -> Result<String, String> {
     if read.map_err(|error| format!("cannot read {path}: {error}"))? as u64 > PROVIDED_FILE_BYTES_MAX {
         return Err(format!("{path} is larger than 1 MiB"));
     }
-    let mut settings =
-        properties::lines(&properties::decode(&bytes)).into_iter().filter_map(|line| line.setting.ok());
+    // Kafka's provider reads UTF-8, although this is a properties file.
+    let text = text::unicode(&bytes).map_err(|error| format!("cannot read {path}: {error}"))?;
+    let mut settings = properties::lines(&text).into_iter().filter_map(|line| line.setting.ok());
     settings
         .rfind(|(own, _)| own == name)
         .map(|(_, value)| value)

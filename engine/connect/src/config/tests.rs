@@ -1,5 +1,7 @@
 //! Settings as users write them.
 
+use tribunal_engine::config::text::Text;
+
 use super::{OffsetStorage, Providers, SinkConfig, parse};
 use crate::capture::CaptureConfig;
 use crate::{Converter, Error, PostgresConfig, Settings, WorkerConfig};
@@ -16,7 +18,7 @@ plugin.path=libs/connect-file-4.1.0.jar
 ";
 
 fn settings(text: &str) -> Settings {
-    parse(text.as_bytes()).unwrap().into_iter().collect()
+    parse(&Text::decode(text.as_bytes()).unwrap()).unwrap().into_iter().collect()
 }
 
 fn worker(more: &str) -> Result<WorkerConfig, Error> {
@@ -123,7 +125,7 @@ fn a_file_that_cannot_be_read_says_where_and_repeats_no_value() {
         ("database.passwordhunter2", "line 1 is not of the form"),
         ("name=a\ndatabase.password=hunter2\\uZZ", "line 2"),
     ] {
-        let said = parse(text.as_bytes()).unwrap_err().to_string();
+        let said = parse(&Text::decode(text.as_bytes()).unwrap()).unwrap_err().to_string();
         assert!(said.contains(expected) && !said.contains("hunter2"), "{said}");
     }
 }
@@ -132,7 +134,8 @@ fn a_file_that_cannot_be_read_says_where_and_repeats_no_value() {
 fn variables_come_from_the_providers_that_are_configured() {
     let providers = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider";
     let resolve = |text: &str| {
-        Providers::of(&parse(providers.as_bytes()).unwrap()).resolve(parse(text.as_bytes()).unwrap())
+        Providers::of(&parse(&Text::decode(providers.as_bytes()).unwrap()).unwrap())
+            .resolve(parse(&Text::decode(text.as_bytes()).unwrap()).unwrap())
     };
     assert_eq!(
         resolve("a=${env:CARGO_PKG_NAME}, ${vault:x:y}").unwrap().take("a").unwrap(),
@@ -142,4 +145,12 @@ fn variables_come_from_the_providers_that_are_configured() {
         resolve("a=${env:NOT_SET_HERE}").err().unwrap().to_string(),
         "`a`: the environment has no variable NOT_SET_HERE"
     );
+}
+
+#[test]
+fn only_properties_can_be_latin_1() {
+    let read = |bytes: &[u8]| parse(&Text::decode(bytes).unwrap());
+    assert_eq!(read(b"database.user=j\xfcrgen\r\n").unwrap()["database.user"], "j\u{fc}rgen");
+    let refused = read(b"{\n\"database.user\": \"j\xfcrgen\"}").unwrap_err().to_string();
+    assert!(refused.contains("line 2 is not UTF-8"), "{refused}");
 }

@@ -29,7 +29,6 @@ const OF_WORKER: [&str; 6] = [
 
 /// The settings of one direction between two clusters. An interval is `None` if its task is disabled.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct FlowConfig {
     /// The alias of the cluster that is read.
     pub source: String,

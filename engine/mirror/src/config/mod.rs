@@ -25,7 +25,6 @@ const PROBLEMS_MAX: usize = 100;
 
 /// The settings of a whole mirror.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct MirrorConfig {
     /// The `bootstrap.servers` of each alias.
     pub clusters: BTreeMap<String, Vec<Endpoint>>,

@@ -7,7 +7,8 @@ use super::*;
 const TWO: &str = "clusters = east, west\neast.bootstrap.servers = a:9092\nwest.bootstrap.servers = b:9092, c:9092\neast->west.enabled = true\n";
 
 fn read(text: &str) -> Result<MirrorConfig, Error> {
-    MirrorConfig::new(tribunal_connect::config::parse(text.as_bytes())?)
+    let file = tribunal_engine::config::text::Text::decode(text.as_bytes()).expect("UTF-8");
+    MirrorConfig::new(tribunal_connect::config::parse(&file)?)
 }
 
 fn flows(more: &str) -> Vec<FlowConfig> {

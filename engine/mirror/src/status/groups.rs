@@ -14,7 +14,6 @@ use crate::checkpoints::{self, Checkpoints};
 
 /// What a failover would mean for a group in one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct GroupStatus {
     /// Its id.
     pub group: String,

@@ -19,7 +19,6 @@ const READING: Duration = Duration::from_secs(30);
 
 /// The state of a flow.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct Status {
     /// Whether the source answers. Otherwise there are no partitions, and the groups have only what the target knows.
     pub has_source: bool,

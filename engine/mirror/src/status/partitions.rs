@@ -16,7 +16,6 @@ use crate::probe::{Next, Sample, next_records};
 
 /// How far a partition is mirrored.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct PartitionStatus {
     /// Its name at the source.
     pub partition: TopicPartition,
@@ -32,7 +31,6 @@ pub struct PartitionStatus {
 
 /// Why it is unknown what a failover would lose of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 #[expect(missing_docs, reason = "their texts say it")]
 pub enum Doubt {
     Unreadable,

@@ -4,6 +4,8 @@ use std::fs::{self, File, FileType};
 use std::io::{self, ErrorKind, IsTerminal as _, Read};
 use std::path::Path;
 
+use crate::config::text;
+
 /// What is accepted as a file of one kind.
 #[derive(Clone, Copy, Debug)]
 pub struct FileLimit {
@@ -64,13 +66,12 @@ impl FileLimit {
         self.read_from(self.open(path)?)
     }
 
-    /// Reads a whole file of UTF-8 text.
+    /// Reads a whole file whose format requires Unicode.
     ///
     /// # Errors
-    /// As [`FileLimit::read`], and if it is not UTF-8.
+    /// As [`FileLimit::read`], and if it has another encoding.
     pub fn read_text(self, path: &Path) -> io::Result<String> {
-        String::from_utf8(self.read(path)?)
-            .map_err(|_| io::Error::new(ErrorKind::InvalidData, "it is not UTF-8"))
+        text::unicode(&self.read(path)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
     }
 
     /// Reads a stream to its end, but at most one byte past the limit.

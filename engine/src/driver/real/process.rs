@@ -160,36 +160,12 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a process. `on_report` hears what it reports, `on_event` what its machine notes.
+    /// Starts a process. `others` are the sockets of a broker's other listeners, each with its advertised address. `on_report` gets
+    /// what the process reports, `on_event` what its machine notes, and `publish` its metrics.
     ///
     /// # Errors
     /// If the system gives no thread, or no sockets at all.
     pub fn start(
-        settings: ProcessSettings,
-        on_event: EventListener,
-        on_report: ReportListener,
-    ) -> io::Result<Process> {
-        Process::start_with_listeners(settings, Vec::new(), on_event, on_report)
-    }
-
-    /// The same for a broker with other listeners: their sockets, each with its advertised address.
-    ///
-    /// # Errors
-    /// If the system gives no thread, or no sockets at all.
-    pub fn start_with_listeners(
-        settings: ProcessSettings,
-        others: Vec<(Endpoint, std::net::TcpListener)>,
-        on_event: EventListener,
-        on_report: ReportListener,
-    ) -> io::Result<Process> {
-        Process::start_with_metrics(settings, others, on_event, on_report, None)
-    }
-
-    /// The same for a process whose metrics somebody may want.
-    ///
-    /// # Errors
-    /// If the system gives no thread, or no sockets at all.
-    pub fn start_with_metrics(
         settings: ProcessSettings,
         others: Vec<(Endpoint, std::net::TcpListener)>,
         on_event: EventListener,

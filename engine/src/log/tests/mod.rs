@@ -185,7 +185,7 @@ impl Bench {
 
     /// What is sent from the file for a plan.
     fn find_in_file(&self, plan: &ReadPlan) -> Bytes {
-        let DiskOp::ReadToSend { file, position, length, search } = plan.to_send() else {
+        let DiskOp::ReadToSend { file, position, length, search } = plan.clone().into_send() else {
             panic!("a plan is sent: {plan:?}")
         };
         let content = self.disk.content(&file.directory, &file.name).expect("written");

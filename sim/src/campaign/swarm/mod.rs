@@ -14,8 +14,7 @@ pub use tally::{Group, Tally, Worlds};
 use tribunal_engine::variant::ProtocolVariant;
 use tribunal_scenario::draft::Draft;
 use tribunal_scenario::{Diagnostic, Diagnostics, Scenario};
-pub use tribunal_worlds::Fixed;
-use tribunal_worlds::World;
+use tribunal_worlds::{Fixed, World};
 pub use visit::Visit;
 
 use super::pool;

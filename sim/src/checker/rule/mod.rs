@@ -15,7 +15,6 @@ mod retention;
 mod subject;
 mod tight_limit;
 
-pub use super::known::Known;
 pub(super) use subject::{Harms, Reach, Subject};
 
 use crate::ledger::{EntryId, Permit};

@@ -9,7 +9,8 @@ use tokio::sync::Notify;
 use tribunal_connect::config::{OffsetStorage, Providers, parse};
 use tribunal_connect::{Error, Worker, WorkerConfig};
 use tribunal_engine::client::{Kafka, block_on};
-use tribunal_engine::config::{Properties, properties};
+use tribunal_engine::config::Properties;
+use tribunal_engine::config::text::Text;
 use tribunal_engine::driver::real::{FileDisk, FileLimit, LocalSpawner, RealPlatform, TcpNetwork, seed};
 use tribunal_engine::id::Endpoint;
 use tribunal_engine::rng::Rng;
@@ -72,18 +73,24 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     })
 }
 
-fn bytes(path: &Path) -> Result<Vec<u8>, Error> {
-    FileLimit::SETTINGS.read(path).map_err(|error| Error::Config(vec![error.to_string()]))
+fn unreadable(error: impl std::error::Error) -> Error {
+    Error::Config(vec![error.to_string()])
+}
+
+fn text(path: &Path) -> Result<Text, Error> {
+    Text::decode(&FileLimit::SETTINGS.read(path).map_err(unreadable)?).map_err(unreadable)
 }
 
 pub(super) fn read(path: &Path) -> Result<Properties, Error> {
-    parse(&bytes(path)?)
+    parse(&text(path)?)
 }
 
 fn read_connectors(path: &Path) -> Result<Vec<Properties>, Error> {
-    let bytes = bytes(path)?;
-    connector_resource::read(&properties::decode(&bytes))
-        .unwrap_or_else(|| parse(&bytes).map(|one| vec![one]))
+    let file = text(path)?;
+    match connector_resource::read(&file.content) {
+        Some(connectors) => file.unicode().map_err(unreadable).and(connectors),
+        None => parse(&file).map(|one| vec![one]),
+    }
 }
 
 /// One line for each problem, with its file.

@@ -4,6 +4,7 @@
 use std::io;
 
 use clap::Args;
+use tribunal_engine::config::nearest::nearest;
 use tribunal_engine::config::unbuilt::{in_millis, is_missed};
 use tribunal_engine::config::{KEYS, Key, Kind, kafka};
 use tribunal_engine::error::ErrorCode;
@@ -11,7 +12,6 @@ use tribunal_engine::message::ConfigType;
 use tribunal_engine::variant::ProtocolVariant;
 use tribunal_results::glossary;
 use tribunal_scenario::action::{ACTIONS, Hardware};
-use tribunal_scenario::diagnostic::nearest;
 use tribunal_scenario::disk_fault::DiskFaultKind;
 use tribunal_scenario::expr::measures;
 use tribunal_scenario::limits::Limit;

@@ -79,10 +79,10 @@ pub(super) fn all() -> Vec<Limit> {
             "Size of a settings file for `trial`, `new`, `serve`, `connect` or `mirror`",
             &FileLimit::SETTINGS.size(),
         ),
-        limit("Nesting depth of a YAML file", &tribunal_settings::YAML_DEPTH_MAX),
+        limit("Nesting depth of a YAML file", &tribunal_settings::yaml::YAML_DEPTH_MAX),
         limit(
             "Size to which the aliases of a YAML file expand",
-            &format!("{} MiB", tribunal_settings::YAML_BYTES_MAX >> 20),
+            &format!("{} MiB", tribunal_settings::yaml::YAML_BYTES_MAX >> 20),
         ),
         limit("Size of a rule file for `--alerts`", &ALERT_RULES.size()),
         limit("Rules in all such files", &tribunal_alerts::RULES_MAX),

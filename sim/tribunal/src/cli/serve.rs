@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use tribunal_engine::config::properties::decode;
+use tribunal_engine::config::text::Text;
 use tribunal_engine::driver::real::{FileLimit, Publish};
 use tribunal_engine::id::NodeId;
 use tribunal_exporter::{Board, Server};
@@ -119,7 +119,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     };
     let brokers = open.bootstrap();
     let bootstrap: Vec<String> = brokers.iter().map(ToString::to_string).collect();
-    let mut running = match Running::start_with_metrics(open, &hear_at(&brokers), publish.as_ref()) {
+    let mut running = match Running::start(open, &hear_at(&brokers), publish.as_ref()) {
         Ok(running) => running,
         Err(error) => {
             writeln!(streams.err, "tribunal: {error}")?;
@@ -220,14 +220,16 @@ fn properties(arguments: &Arguments, problems: &mut Vec<Problem>) -> io::Result<
     let is_setting = |text: &&String| text.contains('=') && !Path::new(text).exists();
     let named = arguments.config.iter().filter(|text| !is_setting(text)).map(PathBuf::from);
     for path in named.chain(arguments.properties.iter().cloned()) {
-        let bytes = FileLimit::SETTINGS.read(&path).map_err(|error| super::files::named(&path, &error))?;
-        if let Some(what) = tribunal_settings::ignored_by_java(&bytes) {
+        let text =
+            FileLimit::SETTINGS.read(&path).and_then(|bytes| Text::decode(&bytes).map_err(io::Error::other));
+        let text = text.map_err(|error| super::files::named(&path, &error))?;
+        if let Some(what) = tribunal_settings::ignored_by_java(&text) {
             tracing::warn!(
                 "{}: {what}, but Tribunal does not; save the file as UTF-8 without the mark",
                 path.display()
             );
         }
-        let added = properties.add_file(&path.display().to_string(), &decode(&bytes));
+        let added = properties.add_file(&path.display().to_string(), &text.content);
         problems.extend(added.err().unwrap_or_default());
     }
     for text in arguments.config.iter().filter(is_setting) {

@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
+use tribunal_engine::config::text::Text;
 use tribunal_engine::config::{Scope, kafka, key};
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_settings::{Reading, RemarkKind, Source};
@@ -114,9 +115,11 @@ impl File {
             ["yml", "yaml", "properties"]
                 .map(|ending| path.with_file_name(format!("application-{profile}.{ending}")))
         });
-        let is_about_kafka = |text: String| text.contains("kafka") || text.contains("messaging");
+        let is_about_kafka =
+            |text: Text| text.content.contains("kafka") || text.content.contains("messaging");
         let limit = FileLimit { streams: false, ..FileLimit::SETTINGS };
-        let Some(other) = beside.find(|other| limit.read_text(other).is_ok_and(is_about_kafka)) else {
+        let text = |path: &Path| Text::decode(&limit.read(path).ok()?).ok();
+        let Some(other) = beside.find(|other| text(other).is_some_and(is_about_kafka)) else {
             return Ok(());
         };
         let (path, other, ending) = (path.display(), other.display(), ending.display());
@@ -138,7 +141,7 @@ impl File {
     fn line(&self) -> String {
         let name =
             if self.choice.is_empty() { self.name.clone() } else { format!("{}#{}", self.name, self.choice) };
-        format!("properties-file = {}\n", serde_json::Value::from(name))
+        format!("properties-file = {}\n", toml::Value::from(name))
     }
 }
 
@@ -166,7 +169,11 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
     let racks = racks
         .ok_or_else(|| format!("--racks takes at most {BROKERS_MAX} entries; a shorter list repeats"))?;
     let mut shape = Shape::of(&of_broker, &of_topic, racks);
-    let racks = if racks == 0 { String::new() } else { format!("racks = {:?}\n", files.racks) };
+    let racks = if racks == 0 {
+        String::new()
+    } else {
+        format!("racks = {}\n", toml::Value::from(files.racks.clone()))
+    };
     let line = |file: &Option<File>| file.as_ref().map(File::line).unwrap_or_default();
     let topic_name = of_topic.topic.as_deref().filter(|name| is_plain(name)).unwrap_or("orders");
     let group = of_consumer
@@ -178,7 +185,7 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
         None => ("consumer", consumer_table(group, topic_name, &of_consumer, &line(&consumer))),
     };
     let mut values = vec![
-        ("name", name.replace(['"', '\\'], "_")),
+        ("name", toml::Value::from(name).to_string()),
         ("brokers", shape.brokers.to_string()),
         ("topic", topic_name.to_owned()),
         ("table", table.to_owned()),

@@ -160,6 +160,16 @@ fn an_included_file_may_have_a_byte_order_mark() {
 }
 
 #[test]
+fn a_scenario_from_powershell_is_read() {
+    let folder = folder("utf-16");
+    let text = "\u{feff}format = 1\r\nname = \"B\u{fc}ro\"\r\n[run]\r\nduration = \"1s\"\r\n[topic.t]\r\n\
+                [producer.p]\r\ntopic = \"t\"\r\nrate = \"1/s\"\r\n";
+    fs::write(folder.join("a.toml"), text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>())
+        .expect("written");
+    assert!(good(&folder, &["check", "a.toml"]).contains("B\u{fc}ro"));
+}
+
+#[test]
 fn a_setting_that_only_kafka_has_is_explained() {
     let shown = good(&folder("explain"), &["explain", "num.io.threads"]);
     assert!(shown.contains("no effect in a scenario"), "{shown}");

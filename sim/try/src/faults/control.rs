@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 use tribunal_engine::driver::real::seed;
 use tribunal_engine::rng::Rng;
@@ -41,21 +42,6 @@ fn keys(body: &[u8]) -> Result<Keys, String> {
         .map_err(|error| format!("the body must be a JSON object without null: {error}"))
 }
 
-fn decoded(segment: &str) -> String {
-    let mut parts = segment.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        match part
-            .split_at_checked(2)
-            .and_then(|(code, rest)| Some((u8::from_str_radix(code, 16).ok()?, rest)))
-        {
-            Some((byte, rest)) => bytes.extend([byte].into_iter().chain(rest.bytes())),
-            None => bytes.extend(b"%".iter().copied().chain(part.bytes())),
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
-}
-
 fn described(id: u64, firing: &Firing) -> Value {
     json!({ "id": id, "action": firing.action, "targets": firing.targets, "active": firing.ended.get().is_none(), "affected": firing.affected() })
 }
@@ -90,7 +76,7 @@ impl Control {
             ("POST", ["wait"]) => self.wait(&call.body).await,
             ("GET", ["events"]) => self.entries(query, "events", |_| true),
             ("GET", ["groups", id, "commits"]) => {
-                let id = decoded(id);
+                let id = percent_decode_str(id).decode_utf8_lossy();
                 self.entries(
                     query,
                     "commits",

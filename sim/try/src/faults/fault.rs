@@ -1,10 +1,10 @@
 //! Reads a fault for a served cluster. What cannot be done to one is refused by name.
 
+use tribunal_engine::config::nearest::{list, suggest};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicName;
 use tribunal_engine::message::ApiKey;
 use tribunal_scenario::action::ACTIONS;
-use tribunal_scenario::diagnostic::{list, suggest};
 use tribunal_scenario::expr::{Expr, Quantity};
 use tribunal_scenario::plan::Trigger;
 use tribunal_scenario::request_fault::{APIS, Api};

@@ -4,7 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use toml::{Table, Value};
-use tribunal_scenario::diagnostic::{Lines, list, suggest};
+use tribunal_engine::config::nearest::{list, suggest};
+use tribunal_scenario::diagnostic::Lines;
 use tribunal_scenario::plan::Trigger;
 use tribunal_scenario::units;
 use tribunal_serve::ClusterPlan;

@@ -3,7 +3,8 @@
 use std::ops::RangeInclusive;
 
 use toml::{Table, Value};
-use tribunal_scenario::diagnostic::{TextProblem, suggest};
+use tribunal_engine::config::nearest::suggest;
+use tribunal_scenario::diagnostic::TextProblem;
 use tribunal_scenario::units;
 use tribunal_scenario::units::DurationRange;
 

@@ -5,10 +5,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use tribunal_sim::campaign::swarm;
-use tribunal_sim::campaign::swarm::Fixed;
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::run::RunOptions;
-use tribunal_worlds::World;
+use tribunal_worlds::{Fixed, World};
 
 use crate::cli::printable::Printable;
 use crate::cli::{Streams, select};

@@ -9,9 +9,9 @@ use std::ops::RangeInclusive;
 use std::sync::mpsc;
 
 use clap::Args;
-use tribunal_sim::campaign::swarm::Fixed;
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::campaign::{Progress, swarm};
+use tribunal_worlds::Fixed;
 
 use super::twins::{Compared, Traced, Twin, compare, own_command};
 use crate::cli::progress::Shown;

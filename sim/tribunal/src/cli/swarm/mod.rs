@@ -17,10 +17,10 @@ pub(super) use shards::{has_shards_in, merge};
 use tribunal_engine::variant::ProtocolVariant;
 use tribunal_scenario::seeds::SEEDS_MAX;
 use tribunal_scenario::units;
-use tribunal_sim::campaign::swarm::{Fixed, Tally, Visit};
+use tribunal_sim::campaign::swarm::{Tally, Visit};
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::campaign::{Progress, swarm};
-use tribunal_worlds::{NUMBER_MAX, World};
+use tribunal_worlds::{Fixed, NUMBER_MAX, World};
 
 use super::outcome::{self, Open};
 use super::progress::{Shown, Trying};
