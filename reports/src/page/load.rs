@@ -90,9 +90,8 @@ fn answer(test: &LoadTest) -> Markup {
 
 fn most(curve: &LoadCurve) -> String {
     let (most, is_end) = curve.most();
-    let rate = format::rate(most);
-    let rate = rate.trim_end_matches("/s");
-    if is_end { rate.to_owned() } else { format!("more than {rate}") }
+    let rate = format::rate_without_unit(most);
+    if is_end { rate } else { format!("more than {rate}") }
 }
 
 /// `acks=all, replicas=3`: some of the settings, with their values.

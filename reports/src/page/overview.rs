@@ -36,7 +36,7 @@ fn grid(artifact: &RunArtifact) -> Markup {
                     tr {
                         @if has_labels { th scope="row" { (label) } }
                         @for cell in cells.iter().skip(skipped).take(names.len()) {
-                            td class=(cell.color.map_or("neutral", parts::class)) { b { (cell.first) } " " span { (cell.second) } }
+                            td class=(cell.color.map_or("neutral", parts::class)) { b { (cell.first) } " " span { (cell.second()) } }
                         }
                     }
                 }

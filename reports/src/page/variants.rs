@@ -1,6 +1,7 @@
 //! Variants side by side: what each kept, and what it cost. The worst seed stands under outages, more percentiles under latency.
 
 use maud::{Markup, html};
+use tribunal_results::FigureRow;
 use tribunal_results::artifact::{Figures, RunArtifact, Variant};
 use tribunal_results::format;
 use tribunal_results::throughput::UNLIMITED_LATENCY;
@@ -161,19 +162,20 @@ const SITES: &str = "Times are those of the worst run. A mirror's latency is fro
 const CONNECTORS: &str = "Changes are counted over all seeds. An unstored change is in Kafka, but would be written again after a restart.";
 
 /// The figures of stream processing applications, of connectors or of sites, a row for each variant.
-fn programs(variants: &[Variant], title: &str, note: &str, rows: &[(String, Vec<String>)]) -> Markup {
-    let table = |figures: &[(String, Vec<String>)]| {
+fn programs(variants: &[Variant], title: &str, note: &str, rows: &[FigureRow]) -> Markup {
+    let table = |figures: &[FigureRow]| {
         let body = html! {
             tbody {
                 @for (index, variant) in variants.iter().enumerate() {
                     tr {
                         th scope="row" { (parts::variant_name(variant)) }
-                        @for (_, cells) in figures { td.number { (cells[index]) } }
+                        @for row in figures { td.number { (row.cells[index]) } }
                     }
                 }
             }
         };
-        let names = [words("Variant")].into_iter().chain(figures.iter().map(|(name, _)| numbers(name)));
+        let titles: Vec<String> = figures.iter().map(FigureRow::title).collect();
+        let names = [words("Variant")].into_iter().chain(titles.iter().map(|title| numbers(title)));
         parts::table(
             "figures many untitled",
             &format!("Figures of {}", title.to_lowercase()),
@@ -181,12 +183,11 @@ fn programs(variants: &[Variant], title: &str, note: &str, rows: &[(String, Vec<
             &body,
         )
     };
-    let stream = |(name, _): &(String, Vec<String>)| name.split(':').next().map(str::to_owned);
     html! {
         @if !rows.is_empty() {
             h3 { (title) }
             p.muted { (note) }
-            @for figures in rows.chunk_by(|one, next| stream(one) == stream(next)) { (table(figures)) }
+            @for figures in rows.chunk_by(|one, next| one.owner == next.owner) { (table(figures)) }
         }
     }
 }

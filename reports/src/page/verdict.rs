@@ -14,7 +14,7 @@ const LINES_MAX: usize = 3;
 
 /// The headline's sentence and cause, divided into what fits in the answer and the rest.
 fn divided(headline: &Headline) -> (Vec<&str>, Vec<&str>) {
-    let lines = |text: &str| (headline.word.len() + 5 + text.chars().count()).div_ceil(BOLD_LINE);
+    let lines = |text: &str| (headline.word.to_string().len() + 5 + text.chars().count()).div_ceil(BOLD_LINE);
     let sentence = headline.sentence.as_str();
     if lines(sentence) + headline.cause.chars().count().div_ceil(LINE) <= LINES_MAX {
         return (vec![sentence, &headline.cause], Vec::new());

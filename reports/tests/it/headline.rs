@@ -4,9 +4,14 @@ use tribunal_results::artifact::{
     Affected, AxisValue, Costs, ExpectationStatus, GroupFigures, LongestOutage, Outcome, Percentiles,
     Refusal, RunArtifact, Slowed, Spread, TransactionFigures, Variant,
 };
-use tribunal_results::{format, headline};
+use tribunal_results::{Headline, Word, format};
 
 use crate::sample;
+
+/// The tests here write causes as text.
+fn headline(artifact: &RunArtifact) -> Headline {
+    tribunal_results::headline(&sample::with_causes(artifact))
+}
 
 /// The sample with every expectation met, and no verdict but those on lost records.
 fn calm() -> RunArtifact {
@@ -31,7 +36,7 @@ fn an_expectation_that_is_not_met_comes_first_and_in_red() {
     let mut artifact = calm();
     artifact.expectations[0].status = ExpectationStatus::NotMet;
     let headline = headline(&artifact);
-    assert_eq!((headline.word, headline.outcome), ("UNEXPECTED", Outcome::Broken));
+    assert_eq!((headline.word, headline.outcome), (Word::Unexpected, Outcome::Broken));
     assert_eq!(headline.sentence, artifact.expectations[0].sentence);
 }
 
@@ -98,18 +103,18 @@ fn what_a_setting_of_all_variants_allows_is_nothing_to_choose_by() {
         artifact.variants[last].verdicts[0].allowed_by = Some(setting.to_owned());
         headline(artifact).word
     };
-    assert_eq!(word_if_allowed_by(&mut artifact, "unclean.leader.election.enable=true"), "ALLOWED");
+    assert_eq!(word_if_allowed_by(&mut artifact, "unclean.leader.election.enable=true"), Word::Allowed);
     let axis = artifact.variants[last].label.clone();
-    assert_eq!(word_if_allowed_by(&mut artifact, &axis), "ANSWER");
+    assert_eq!(word_if_allowed_by(&mut artifact, &axis), Word::Answer);
     for (feature, protocol) in [
         ("transaction.version=1", "transactions-without-epochs"),
         ("eligible.leader.replicas.version=0", "no-eligible-leader-replicas"),
     ] {
-        assert_eq!(word_if_allowed_by(&mut artifact, feature), "ALLOWED", "no axis chooses it");
+        assert_eq!(word_if_allowed_by(&mut artifact, feature), Word::Allowed, "no axis chooses it");
         let axis = AxisValue { axis: "protocol".to_owned(), value: protocol.to_owned(), of_faults: false };
         artifact.variants[last].axes.push(axis);
         artifact.run.protocol_variant = format!("safe, {protocol}");
-        assert_eq!(word_if_allowed_by(&mut artifact, feature), "ANSWER");
+        assert_eq!(word_if_allowed_by(&mut artifact, feature), Word::Answer);
         artifact.variants[last].axes.pop();
         "safe".clone_into(&mut artifact.run.protocol_variant);
     }
@@ -147,7 +152,7 @@ fn equally_good(p50: [(u64, u64); 3], seeds: u64) -> RunArtifact {
 #[test]
 fn variants_that_all_hold_are_compared_by_what_they_cost() {
     let said = headline(&equally_good([(20, 2), (30, 2), (80, 2)], 5));
-    assert_eq!((said.word, said.outcome), ("ANSWER", Outcome::Held));
+    assert_eq!((said.word, said.outcome), (Word::Answer, Outcome::Held));
     let plain = said.sentence.replace(format::THIN_SPACE, " ");
     assert!(
         plain.starts_with("Use acks=0") && plain.ends_with("latency of 20.0 ms at p50 and 40.0 ms at p99."),
@@ -166,9 +171,9 @@ fn variants_that_all_hold_are_compared_by_what_they_cost() {
 #[test]
 fn what_lies_within_the_spread_of_the_seeds_is_no_difference() {
     let said = headline(&equally_good([(20, 9), (30, 9), (25, 9)], 5));
-    assert_eq!((said.word, said.also.as_str()), ("HELD", "No variant is clearly better than another."));
+    assert_eq!((said.word, said.also.as_str()), (Word::Held, "No variant is clearly better than another."));
     let said = headline(&equally_good([(20, 1), (21, 1), (80, 1)], 2));
-    assert_eq!(said.word, "HELD", "two seeds may differ by chance");
+    assert_eq!(said.word, Word::Held, "two seeds may differ by chance");
     assert!(said.also.ends_with("Run at least 3 seeds to compare their latency."));
 }
 
@@ -231,9 +236,10 @@ fn sends_that_fail_for_long_are_never_held() {
     loses(&mut artifact.variants[0], 0, 0);
     let figures = &mut artifact.variants[0].figures;
     (figures.acked, figures.failed, figures.unknown) = (400, 600, 0);
-    figures.refusals = vec![Refusal { why: "NOT_ENOUGH_REPLICAS".to_owned(), sends: 600 }];
+    figures.refusals =
+        vec![Refusal { causes: Vec::new(), why: "NOT_ENOUGH_REPLICAS".to_owned(), sends: 600 }];
     let headline = headline(&artifact);
-    assert_eq!(headline.word, "UNAVAILABLE");
+    assert_eq!(headline.word, Word::Unavailable);
     assert!(headline.sentence.starts_with(&format::share(600, 1_000)), "{}", headline.sentence);
     assert!(headline.sentence.contains("NOT_ENOUGH_REPLICAS"), "{}", headline.sentence);
 }
@@ -250,7 +256,7 @@ fn transactions_that_are_not_committed_are_never_held() {
     (artifact.variants[0].figures.failed, artifact.variants[0].figures.unknown) = (0, 0);
     artifact.variants[0].figures.transactions = counts(0, 6);
     let said = headline(&artifact);
-    assert_eq!(said.word, "UNAVAILABLE");
+    assert_eq!(said.word, Word::Unavailable);
     assert!(said.sentence.starts_with("None of 6 transactions was committed"), "{}", said.sentence);
     assert!(
         said.sentence.ends_with(": they took longer than transaction.timeout.ms=2000."),
@@ -258,7 +264,7 @@ fn transactions_that_are_not_committed_are_never_held() {
         said.sentence
     );
     artifact.variants[0].figures.transactions = counts(90, 6);
-    assert_eq!(headline(&artifact).word, "HELD");
+    assert_eq!(headline(&artifact).word, Word::Held);
     artifact.variants[0].figures.transactions.as_mut().expect("they are there").unsent = 700;
     let said = headline(&artifact).cause;
     assert!(said.contains("left 700 records unsent"), "{said}");
@@ -273,7 +279,7 @@ fn that_nothing_was_lost_without_a_promise_is_called_luck() {
     (variant.figures.failed, variant.figures.unknown) = (0, 0);
     variant.verdicts[0].luck = Some("acks=1".to_owned());
     let headline = headline(&artifact);
-    assert_eq!(headline.word, "HELD");
+    assert_eq!(headline.word, Word::Held);
     assert!(headline.sentence.contains("acks=1 does not guarantee this"), "{}", headline.sentence);
 }
 
@@ -286,7 +292,15 @@ fn what_everybody_waited_for_is_told_although_everything_held() {
     (figures.failed, figures.unknown) = (0, 0);
     let (who, fault) = ("orders/0".to_owned(), Some("kill".to_owned()));
     let setting = Some("broker.session.timeout.ms=9000".to_owned());
-    let outage = LongestOutage { who, fault, setting, start_ns: 0, end_ns: 12_200_000_000, seed: 3 };
+    let outage = LongestOutage {
+        causes: Vec::new(),
+        who,
+        fault,
+        setting,
+        start_ns: 0,
+        end_ns: 12_200_000_000,
+        seed: 3,
+    };
     figures.longest_outage = Some(outage);
     let headline = headline(&artifact);
     let time = format::duration(12_200_000_000);
@@ -294,7 +308,7 @@ fn what_everybody_waited_for_is_told_although_everything_held() {
         "orders/0 was unavailable for writes for {time} after fault kill (seed 3), determined by \
          broker.session.timeout.ms=9000."
     );
-    assert_eq!(headline.word, "HELD");
+    assert_eq!(headline.word, Word::Held);
     assert!(headline.cause.starts_with(&told), "{}", headline.cause);
     let takeover = Percentiles { samples: 1, max_ns: 45_100_000_000, ..Percentiles::default() };
     let group = GroupFigures { group: "billing".to_owned(), takeover, ..GroupFigures::default() };
@@ -324,7 +338,7 @@ fn who_recommends_a_gamble_says_so() {
     assert!(headline(&artifact).sentence.starts_with("Use acks=1"), "safety ranks above the outage");
     artifact.variants[1].verdicts[0].luck = Some("min.insync.replicas=1".to_owned());
     let headline = headline(&artifact);
-    assert_eq!((headline.word, headline.outcome), ("ANSWER", Outcome::Allowed));
+    assert_eq!((headline.word, headline.outcome), (Word::Answer, Outcome::Allowed));
     let warning = "No record was lost here, but min.insync.replicas=1 does not guarantee this.";
     assert!(headline.cause.contains(warning), "{}", headline.cause);
 }
@@ -336,13 +350,14 @@ fn a_run_that_ended_before_its_sends_is_too_short_and_not_unavailable() {
     loses(&mut artifact.variants[0], 0, 0);
     let variant = &mut artifact.variants[0];
     (variant.figures.acked, variant.figures.failed, variant.figures.unknown) = (400, 0, 600);
-    variant.figures.refusals = vec![Refusal { why: Refusal::UNTIL_THE_END.to_owned(), sends: 600 }];
+    variant.figures.refusals =
+        vec![Refusal { causes: Vec::new(), why: "no answer until the run ended".to_owned(), sends: 600 }];
     let verdict = &mut variant.verdicts[0];
     (verdict.outcome, verdict.undecided) = (Outcome::NotTested, 40);
     verdict.guarantee = "recovers".to_owned();
     verdict.explanation = "raise `settle`".to_owned();
     let headline = headline(&artifact);
-    assert_eq!((headline.word, headline.outcome), ("UNDECIDED", Outcome::NotTested));
+    assert_eq!((headline.word, headline.outcome), (Word::Undecided, Outcome::NotTested));
     assert_eq!(headline.cause, "Raise `settle`.");
 }
 
@@ -353,7 +368,8 @@ fn the_stored_reason_of_sends_that_never_ended_is_shown_in_kafkas_words() {
     loses(&mut artifact.variants[0], 0, 0);
     let figures = &mut artifact.variants[0].figures;
     (figures.acked, figures.failed, figures.unknown) = (400, 0, 600);
-    figures.refusals = vec![Refusal { why: "no answer until the run ended".to_owned(), sends: 600 }];
+    figures.refusals =
+        vec![Refusal { causes: Vec::new(), why: "no answer until the run ended".to_owned(), sends: 600 }];
     let sentence = headline(&artifact).sentence;
     assert!(sentence.ends_with(": no response before the run ended."), "{sentence}");
 }
@@ -430,11 +446,11 @@ fn who_fails_more_sends_is_not_recommended_for_waiting_less() {
             .for_each(|(variant, failed)| variant.figures.failed = failed);
         headline(&artifact)
     };
-    assert_eq!(failing([0, 0]).word, "ANSWER");
+    assert_eq!(failing([0, 0]).word, Word::Answer);
     assert_eq!(failing([10_000, 20_000]).sentence, TRADE_OFF);
     let alike = failing([10_000, 10_000]);
     let told = format!("failed {} of sends", format::share(1, 5));
-    assert!(alike.word == "ANSWER" && alike.cause.contains(&told), "{alike:?}");
+    assert!(alike.word == Word::Answer && alike.cause.contains(&told), "{alike:?}");
 }
 
 #[test]
@@ -451,7 +467,7 @@ fn who_skips_many_more_records_is_not_recommended_for_waiting_less() {
     };
     assert!(skipping([100, 900]).sentence.starts_with("Use acks=0"), "{:?}", skipping([100, 900]));
     let alike = skipping([100, 110]);
-    assert!(alike.word == "ALLOWED" && alike.also.contains("Use acks=1"), "{alike:?}");
+    assert!(alike.word == Word::Allowed && alike.also.contains("Use acks=1"), "{alike:?}");
     assert!(alike.also.contains("skipped records in 40 of 40 runs, 110 in total"), "{alike:?}");
 }
 
@@ -567,4 +583,30 @@ fn the_page_offers_to_shrink_only_a_case_in_which_something_went_wrong() {
     assert!(offers(&artifact));
     artifact.variants.iter_mut().for_each(|variant| loses(variant, 0, 0));
     assert!(!offers(&artifact));
+}
+
+#[test]
+fn rewording_a_cause_changes_no_recommendation() {
+    // A rare loss decides only because the variant's own setting allows it.
+    let mut artifact = calm();
+    for variant in &mut artifact.variants {
+        loses(variant, 0, 0);
+        (variant.figures.failed, variant.figures.unknown, variant.figures.longest_outage) = (0, 0, None);
+        variant.figures.groups.clear();
+    }
+    let rare = artifact.variants.last_mut().expect("the sample has three");
+    loses(rare, 18, 12);
+    rare.verdicts[0].allowed_by = Some(rare.label.clone());
+    let mut artifact = sample::with_causes(&artifact);
+    let decided = |artifact: &RunArtifact| {
+        let said =
+            tribunal_results::headline(&RunArtifact::from_json(&artifact.to_json()).expect("our own JSON"));
+        (said.word, said.recommended)
+    };
+    let before = decided(&artifact);
+    assert!(matches!(before, (Word::Answer, Some(_))), "{before:?}");
+    artifact.variants[2].verdicts[0].allowed_by =
+        Some("the acknowledgments that the producer asks for".to_owned());
+    assert_eq!(decided(&artifact), before);
+    assert_ne!(decided(&sample::with_causes(&artifact)), before, "another cause does change it");
 }

@@ -142,5 +142,5 @@ fn the_page_of_a_trial_opens_with_its_settings() {
     let setting = &mut artifact.configuration[0];
     (setting.name, setting.value, setting.origin) =
         ("linger.ms".to_owned(), "7".to_owned(), "producer.properties:3".to_owned());
-    assert!(top(&artifact).contains("<code>linger.ms=7</code>"));
+    assert!(top(&sample::with_causes(&artifact)).contains("<code>linger.ms=7</code>"));
 }

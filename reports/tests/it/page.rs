@@ -265,7 +265,11 @@ fn the_name_of_a_variant_stays_a_name_in_a_style() {
 #[test]
 fn what_was_not_tested_for_one_reason_stands_together() {
     let mut artifact = sample::artifact();
-    let item = |what: &str| NotTested { what: what.to_owned(), reason: "No run looked at it.".to_owned() };
+    let item = |what: &str| NotTested {
+        causes: Vec::new(),
+        what: what.to_owned(),
+        reason: "No run looked at it.".to_owned(),
+    };
     artifact.not_tested = ["first-of-them", "second-of-them", "third-of-them"].map(item).into();
     let page = render(&artifact);
     assert_eq!(page.matches("No run looked at it.").count(), 1);

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::artifact::{ConnectorFigures, Variant};
 use crate::format;
+use crate::variant::FigureRow;
 
 /// The name of a figure, and its text if it is worth a row.
 type Figure = (&'static str, fn(&ConnectorFigures) -> Option<String>);
@@ -37,7 +38,7 @@ impl Variant {
 
     /// A row for each figure that a connector has in some variant, with a cell for each variant.
     #[must_use]
-    pub fn connector_rows(variants: &[Variant]) -> Vec<(String, Vec<String>)> {
+    pub fn connector_rows(variants: &[Variant]) -> Vec<FigureRow> {
         let names: BTreeSet<&String> =
             variants.iter().flat_map(|variant| variant.figures.connectors.keys()).collect();
         let rows = names.into_iter().flat_map(|name| FIGURES.map(|figure| (name, figure))).filter_map(
@@ -45,11 +46,10 @@ impl Variant {
                 let cells: Vec<Option<String>> =
                     variants.iter().map(|variant| print(variant.figures.connectors.get(name)?)).collect();
                 let has_any = cells.iter().any(Option::is_some);
-                has_any.then(|| {
-                    (
-                        format!("{name}: {figure}"),
-                        cells.into_iter().map(|cell| cell.unwrap_or_else(|| "–".to_owned())).collect(),
-                    )
+                has_any.then(|| FigureRow {
+                    owner: name.clone(),
+                    figure: figure.to_owned(),
+                    cells: cells.into_iter().map(|cell| cell.unwrap_or_else(|| "–".to_owned())).collect(),
                 })
             },
         );

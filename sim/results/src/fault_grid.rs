@@ -2,14 +2,13 @@
 
 use crate::artifact::{Outcome, RunArtifact, Variant};
 use crate::variant::{OUTAGE_MIN, outage};
-use crate::{connectors, format};
+use crate::{Cause, connectors, format};
 
 /// With more faults, those that did no harm in any variant share a column.
 const FAULT_COLUMNS_MAX: usize = 6;
 
 /// A shorter wait is latency, in nanoseconds.
 const WAIT_MIN: u64 = 100_000_000;
-const UNAVAILABLE: &str = " unavailable";
 
 /// The grid.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,15 +26,23 @@ pub struct FaultCell {
     pub color: Option<Outcome>,
     /// `▲ 20 lost`. Its glyph says the same as the color.
     pub first: String,
-    /// `2.47 s unavailable`; may be empty.
-    pub second: String,
+    /// `2.47 s`; may be empty.
+    second: String,
+    /// Whether that is a time without writes.
+    is_outage: bool,
 }
 
 impl FaultCell {
+    /// Its second line: `2.47 s unavailable`; may be empty.
+    #[must_use]
+    pub fn second(&self) -> String {
+        format!("{}{}", self.second, if self.is_outage { " unavailable" } else { "" })
+    }
+
     /// In one line, for a terminal: `▲ 20 lost, 2.47 s`.
     #[must_use]
     pub fn brief(&self) -> String {
-        match self.second.trim_end_matches(UNAVAILABLE) {
+        match self.second.as_str() {
             "" => self.first.clone(),
             second => format!("{}, {second}", self.first),
         }
@@ -128,7 +135,10 @@ fn fault_names(artifact: &RunArtifact) -> Vec<&str> {
         }
     }
     if !names.is_empty() {
-        let planned = artifact.scenario.marks.iter().filter_map(|mark| mark.what.strip_prefix("fault "));
+        let planned = artifact.scenario.marks.iter().filter_map(|mark| match mark.causes.first()? {
+            Cause::Fault { name } => Some(name.as_str()),
+            _ => None,
+        });
         let others: Vec<&str> = planned.filter(|name| !names.contains(name)).collect();
         names.extend(others);
     }
@@ -143,7 +153,12 @@ fn outage_by(variant: &Variant, fault: &str) -> Option<u64> {
 fn of_faults(variant: &Variant, faults: &[&str]) -> FaultCell {
     match faults.iter().filter_map(|fault| outage_by(variant, fault)).max() {
         Some(outage) => harm(variant, format::total(faults.iter().map(|one| variant.lost_by(one))), outage),
-        None => FaultCell { color: None, first: "? not tested".to_owned(), second: String::new() },
+        None => FaultCell {
+            color: None,
+            first: "? not tested".to_owned(),
+            second: String::new(),
+            is_outage: false,
+        },
     }
 }
 
@@ -159,7 +174,7 @@ fn harm(variant: &Variant, lost: u64, outage: u64) -> FaultCell {
     } else {
         (Outcome::Held, "✔ 0 lost".to_owned())
     };
-    FaultCell { color: Some(color), first, second: format::duration(outage) + UNAVAILABLE }
+    FaultCell { color: Some(color), first, second: format::duration(outage), is_outage: true }
 }
 
 fn consumers(variant: &Variant) -> FaultCell {
@@ -184,19 +199,34 @@ fn consumers(variant: &Variant) -> FaultCell {
         wait if wait >= OUTAGE_MIN => Some(format!("stalled up to {}", format::duration(wait))),
         _ => stopped.map(|share| format!("stopped {} of the time", format::millionths(share))),
     };
-    FaultCell { color: (skipped > 0).then_some(Outcome::Broken), first, second: second.unwrap_or_default() }
+    FaultCell {
+        color: (skipped > 0).then_some(Outcome::Broken),
+        first,
+        second: second.unwrap_or_default(),
+        is_outage: false,
+    }
 }
 
 fn captured(variant: &Variant) -> FaultCell {
     let Some(all) = connectors::total(variant) else {
-        return FaultCell { color: None, first: "no connector".to_owned(), second: String::new() };
+        return FaultCell {
+            color: None,
+            first: "no connector".to_owned(),
+            second: String::new(),
+            is_outage: false,
+        };
     };
     let (color, first) = match (all.missing, all.is_incomplete) {
         (0, true) => (Outcome::NotTested, "? loss unknown".to_owned()),
         (0, false) => (Outcome::Held, "✔ 0 changes lost".to_owned()),
         (missing, _) => (Outcome::Broken, format!("▲ {} lost", format::plural(missing, "change"))),
     };
-    FaultCell { color: Some(color), first, second: format::plural(all.duplicates, "duplicate") }
+    FaultCell {
+        color: Some(color),
+        first,
+        second: format::plural(all.duplicates, "duplicate"),
+        is_outage: false,
+    }
 }
 
 fn guarantees(variant: &Variant) -> FaultCell {
@@ -214,5 +244,6 @@ fn guarantees(variant: &Variant) -> FaultCell {
         color: Some(outcome),
         first: format!("{} {count} {word}", outcome.glyph()),
         second: second.to_owned(),
+        is_outage: false,
     }
 }

@@ -91,11 +91,17 @@ pub fn tick(nanos: u64) -> String {
 /// A rate of records: `7 940/s`, three significant digits above 999.
 #[must_use]
 pub fn rate(per_second: u64) -> String {
+    format!("{}/s", rate_without_unit(per_second))
+}
+
+/// The number of a [`rate`]: `7 940`.
+#[must_use]
+pub fn rate_without_unit(per_second: u64) -> String {
     let mut size = 1;
     while per_second / size >= 1_000 {
         size *= 10;
     }
-    format!("{}/s", count(rounded(per_second, size, 0).saturating_mul(size)))
+    count(rounded(per_second, size, 0).saturating_mul(size))
 }
 
 /// A share in millionths, in percent: `0.77 %`.
@@ -120,11 +126,16 @@ pub fn share(part: u64, whole: u64) -> String {
 /// With no case in `seeds` independent seeds, the rate is below `3 / seeds` at 95 % confidence (rule of three).
 #[must_use]
 pub fn rule_of_three(seeds: u64) -> String {
+    format!("<{THIN_SPACE}{}", failure_rate_max(seeds))
+}
+
+/// The bound of the [`rule_of_three`]: `7.5 %`.
+pub(crate) fn failure_rate_max(seeds: u64) -> String {
     // Where the rule does not hold yet: 1 - 0.05^(1/n). Four seeds keep the bound of three, which 3 / 4 would exceed.
     if let Some(exact) = [100, 95, 78, 64, 64].get(usize::try_from(seeds).unwrap_or(usize::MAX)) {
-        return format!("<{THIN_SPACE}{exact}{THIN_SPACE}%");
+        return format!("{exact}{THIN_SPACE}%");
     }
-    format!("<{THIN_SPACE}{}{THIN_SPACE}%", three_digits(300, seeds))
+    format!("{}{THIN_SPACE}%", three_digits(300, seeds))
 }
 
 /// A size in bytes: `3.20 kB`, `1.05 MB`.

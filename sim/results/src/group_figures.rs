@@ -20,17 +20,16 @@ pub struct GroupFigure {
     pub title: &'static str,
     /// Whether it is one of the few that the terminal shows after a run.
     pub leads: bool,
+    is_standstill: bool,
     /// Its value in words; `None` if nothing of the kind happened.
     pub print: fn(&GroupFigures) -> Option<String>,
 }
-
-const STANDSTILL: &str = "longest stall";
 
 impl GroupFigure {
     /// The setting that decided this figure of a group.
     #[must_use]
     pub fn setting<'a>(&self, group: &'a GroupFigures) -> Option<&'a String> {
-        group.standstill_setting.as_ref().filter(|_| self.name == STANDSTILL)
+        group.standstill_setting.as_ref().filter(|_| self.is_standstill)
     }
 }
 
@@ -42,7 +41,10 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
     leading("members stopped", "share of time members were stopped", |group| {
         group.stopped_millionths.map(format::millionths)
     }),
-    leading(STANDSTILL, STANDSTILL, |group| group.standstill_ns.map(format::duration)),
+    GroupFigure {
+        is_standstill: true,
+        ..leading("longest stall", "longest stall", |group| group.standstill_ns.map(format::duration))
+    },
     beside("partitions reassigned", "partitions reassigned", |group| Some(format::count(group.moved))),
     beside("takeover p50", "time until another member took over, p50", |group| {
         time(&group.takeover, |times| times.p50_ns)
@@ -72,11 +74,11 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
 type Print = fn(&GroupFigures) -> Option<String>;
 
 const fn leading(name: &'static str, title: &'static str, print: Print) -> GroupFigure {
-    GroupFigure { name, title, leads: true, print }
+    GroupFigure { name, title, leads: true, is_standstill: false, print }
 }
 
 const fn beside(name: &'static str, title: &'static str, print: Print) -> GroupFigure {
-    GroupFigure { name, title, leads: false, print }
+    GroupFigure { name, title, leads: false, is_standstill: false, print }
 }
 
 fn time(times: &Percentiles, pick: fn(&Percentiles) -> u64) -> Option<String> {

@@ -4,14 +4,55 @@
 //! promise that broke; of several variants, which is the one to take and at what price; sends that failed for long; what a
 //! setting allowed; and only then that everything held. Whichever leads, every violated guarantee is named with its cause.
 
+use std::fmt;
+
 use crate::artifact::{
-    Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LongestOutage, NotTested, Outcome, Refusal,
+    Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LongestOutage, Outcome, Refusal,
     RunArtifact, TransactionFigures, Variant,
 };
 use crate::comparison::{Answer, Comparison, compare};
 use crate::sends::{FAILED_MIN, because, failed_of, failed_share, main_refusal};
 use crate::variant::{ATOMIC, FIRST_QUESTION, OUTAGE_MIN, SKIPPED, by_retention, with};
-use crate::{backlog, catch_up, costs, format, readers, throughput, violations};
+use crate::{Cause, backlog, catch_up, costs, format, readers, throughput, violations};
+
+/// The first word of a headline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Word {
+    /// Variants are compared.
+    Answer,
+    /// An expectation is not met.
+    Unexpected,
+    /// A guarantee that the settings promise was violated.
+    Broken,
+    /// Many sends or transactions failed.
+    Unavailable,
+    /// The run cannot tell.
+    Undecided,
+    /// A guarantee was violated, and the settings allow that.
+    Allowed,
+    /// Consumer groups do not keep up.
+    TooSlow,
+    /// Every tested guarantee held.
+    Held,
+    /// The run proves nothing.
+    NotTested,
+}
+
+impl fmt::Display for Word {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Word::Answer => "ANSWER",
+            Word::Unexpected => "UNEXPECTED",
+            Word::Broken => "BROKEN",
+            Word::Unavailable => "UNAVAILABLE",
+            Word::Undecided => "UNDECIDED",
+            Word::Allowed => "ALLOWED",
+            Word::TooSlow => "TOO SLOW",
+            Word::Held => "HELD",
+            Word::NotTested => "NOT TESTED",
+        })
+    }
+}
 
 /// What the run says in three sentences.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,10 +61,12 @@ pub struct Headline {
     pub outcome: Outcome,
     /// One character: `✖`, `○`, `✔`, `?`.
     pub glyph: &'static str,
-    /// `ANSWER`, `UNEXPECTED`, `BROKEN`, `UNAVAILABLE`, `UNDECIDED`, `ALLOWED`, `TOO SLOW`, `HELD` or `NOT TESTED`.
-    pub word: &'static str,
+    /// What kind of result it is.
+    pub word: Word,
     /// With a number and a subject.
     pub sentence: String,
+    /// What that says to use, if it recommends a variant: `acks=all`.
+    pub recommended: Option<String>,
     /// The cause or the price in plain words; empty if there is nothing to explain.
     pub cause: String,
     /// What else happened; empty if nothing.
@@ -40,7 +83,7 @@ const ALSO: &str = "Also: ";
 /// What is said first.
 struct Lead {
     outcome: Outcome,
-    word: &'static str,
+    word: Word,
     sentence: String,
     cause: String,
 }
@@ -65,11 +108,13 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
         .or_else(|| no_fault(artifact))
         .or_else(|| losses_unknown(artifact))
         .unwrap_or_else(|| nothing_happened(artifact));
+    let recommended =
+        answer.filter(|_| lead.word == Word::Answer).and_then(|answer| answer.recommended.clone());
     let mut also = also(artifact, &lead, answer);
-    if ["ALLOWED", "UNAVAILABLE", "TOO SLOW", "HELD"].contains(&lead.word) {
+    if [Word::Allowed, Word::Unavailable, Word::TooSlow, Word::Held].contains(&lead.word) {
         match comparison {
             Some(Comparison::Answer(answer)) => also.extend([answer.sentence, answer.details]),
-            Some(Comparison::Tie(sentence)) if lead.word == "HELD" => also.push(sentence),
+            Some(Comparison::Tie(sentence)) if lead.word == Word::Held => also.push(sentence),
             Some(Comparison::Tie(_)) | None => {}
         }
     }
@@ -79,20 +124,31 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     let mut said = Vec::new();
     let [sentence, cause, also, expected] =
         [sentence, cause, also.join(" "), expected].map(|text| without_repeats(&text, &mut said));
-    Headline { outcome, glyph: outcome.glyph(), word, sentence, cause, also, expected, as_expected }
+    Headline {
+        outcome,
+        glyph: outcome.glyph(),
+        word,
+        sentence,
+        recommended,
+        cause,
+        also,
+        expected,
+        as_expected,
+    }
 }
 
 /// The loss of a site leads, unless something is graver or variants are compared.
 fn with_sites(artifact: &RunArtifact, lead: Lead, also: &mut Vec<String>) -> Lead {
     let Some((loss, rest)) = crate::sites::sentences(artifact) else { return lead };
-    match loss.clone().filter(|_| ["ALLOWED", "HELD"].contains(&lead.word)) {
+    match loss.clone().filter(|_| [Word::Allowed, Word::Held].contains(&lead.word)) {
         None => {
             also.splice(..0, loss.into_iter().chain(Some(rest).filter(|rest| !rest.is_empty())));
             lead
         }
         Some(sentence) => {
             let is_told = |(_, verdict): (_, &GuaranteeVerdict)| crate::sites::explains(verdict);
-            if lead.word == "ALLOWED" && !leading_verdict(artifact, Outcome::Allowed).is_some_and(is_told) {
+            if lead.word == Word::Allowed && !leading_verdict(artifact, Outcome::Allowed).is_some_and(is_told)
+            {
                 also.splice(..0, [lead.sentence.clone(), lead.cause.clone()]);
             }
             Lead { sentence, cause: rest, ..lead }
@@ -105,13 +161,13 @@ fn also(artifact: &RunArtifact, lead: &Lead, answer: Option<&Answer<'_>>) -> Vec
     let word = lead.word;
     let mut named: Vec<(&str, Outcome)> = Vec::new();
     let led_with = match word {
-        "UNEXPECTED" => first_unmet(artifact).and_then(|(_, violated)| violated),
-        "BROKEN" | "ALLOWED" => leading_verdict(artifact, lead.outcome),
+        Word::Unexpected => first_unmet(artifact).and_then(|(_, violated)| violated),
+        Word::Broken | Word::Allowed => leading_verdict(artifact, lead.outcome),
         _ => None,
     };
     named.extend(led_with.map(|(_, verdict)| (verdict.guarantee.as_str(), verdict.outcome)));
     let mut problems = Vec::new();
-    if let Some(answer) = answer.filter(|_| word == "ANSWER") {
+    if let Some(answer) = answer.filter(|_| word == Word::Answer) {
         named.extend(answer.named.iter().map(|id| (*id, Outcome::Allowed)));
     } else {
         let gravest = [Outcome::Broken, Outcome::Allowed].map(|outcome| leading_verdict(artifact, outcome));
@@ -123,11 +179,11 @@ fn also(artifact: &RunArtifact, lead: &Lead, answer: Option<&Answer<'_>>) -> Vec
         }
     }
     problems.extend(violations::besides(artifact, &named));
-    if ["UNEXPECTED", "BROKEN", "ALLOWED"].contains(&word) {
+    if [Word::Unexpected, Word::Broken, Word::Allowed].contains(&word) {
         let failed = uncommitted(artifact).or_else(|| unavailable(artifact));
         problems.extend(failed.into_iter().flat_map(|failed| [failed.sentence, failed.cause]));
     }
-    if word == "UNEXPECTED" && lead.cause.is_empty() {
+    if word == Word::Unexpected && lead.cause.is_empty() {
         problems.push(waits(artifact));
     }
     problems.retain(|text| !lead.cause.contains(text));
@@ -135,16 +191,16 @@ fn also(artifact: &RunArtifact, lead: &Lead, answer: Option<&Answer<'_>>) -> Vec
     if let Some(first) = also.first_mut() {
         first.insert_str(0, ALSO);
     }
-    let is_held = word == "HELD" || word == "ANSWER" && all_held(artifact);
+    let is_held = word == Word::Held || word == Word::Answer && all_held(artifact);
     also.extend(undecided(artifact).filter(|_| is_held));
-    let unknown = losses_unknown(artifact).filter(|_| ["ALLOWED", "UNAVAILABLE"].contains(&word));
+    let unknown = losses_unknown(artifact).filter(|_| [Word::Allowed, Word::Unavailable].contains(&word));
     also.extend(unknown.map(|unknown| unknown.sentence));
     // A member that gave up stays away until somebody starts it again.
     also.extend(readers::gave_up(artifact, &lead.cause));
     // A group that cannot keep up is news whatever else went wrong.
-    also.extend(readers::too_slow(artifact).filter(|_| word != "ANSWER"));
+    also.extend(readers::too_slow(artifact).filter(|_| word != Word::Answer));
     also.extend(catch_up::sentence(artifact));
-    also.extend(crate::streams::dropped_late(artifact).filter(|_| word != "ANSWER"));
+    also.extend(crate::streams::dropped_late(artifact).filter(|_| word != Word::Answer));
     also.extend(throughput::limit_reached(artifact));
     also
 }
@@ -181,7 +237,7 @@ fn losses_unknown(artifact: &RunArtifact) -> Option<Lead> {
             with(variant),
             verdict.explanation
         );
-        Some(Lead { outcome: Outcome::NotTested, word: "UNDECIDED", sentence, cause: waits(artifact) })
+        Some(Lead { outcome: Outcome::NotTested, word: Word::Undecided, sentence, cause: waits(artifact) })
     })
 }
 
@@ -191,14 +247,17 @@ fn losses_unknown(artifact: &RunArtifact) -> Option<Lead> {
 pub fn first_unmet(artifact: &RunArtifact) -> Option<(&Expectation, Option<(&Variant, &GuaranteeVerdict)>)> {
     let missed = || artifact.expectations.iter().filter(|one| one.status == ExpectationStatus::NotMet);
     let about = |expectation: &Expectation| {
-        let word = |word: &str| expectation.text.split([' ', '(', ')']).any(|one| one == word);
+        let names = |guarantee: &str| match expectation.promise() {
+            Some(promise) => promise == guarantee,
+            None => expectation.text.split([' ', '(', ')']).any(|word| word == guarantee),
+        };
         let verdicts = artifact
             .variants
             .iter()
             .filter(|variant| expectation.on.is_empty() || expectation.on.contains(&variant.label));
         let mut verdicts =
             verdicts.flat_map(|variant| variant.verdicts.iter().map(move |verdict| (variant, verdict)));
-        verdicts.find(|(_, verdict)| word(&verdict.guarantee) && verdict.seeds_affected > 0)
+        verdicts.find(|(_, verdict)| names(&verdict.guarantee) && verdict.seeds_affected > 0)
     };
     let broken =
         missed().find(|one| about(one).is_some_and(|(_, verdict)| verdict.outcome == Outcome::Broken));
@@ -231,7 +290,7 @@ fn unexpected(artifact: &RunArtifact) -> Option<Lead> {
             }
         },
     );
-    Some(Lead { outcome: Outcome::Broken, word: "UNEXPECTED", sentence: first.sentence.clone(), cause })
+    Some(Lead { outcome: Outcome::Broken, word: Word::Unexpected, sentence: first.sentence.clone(), cause })
 }
 
 /// Why a bound on failed or acknowledged sends was missed; `None` for other expectations, and if no send failed.
@@ -272,7 +331,7 @@ fn why_slow(artifact: &RunArtifact, missed: &Expectation) -> String {
 /// The guarantee that was hit most, of those with this outcome.
 fn worst(artifact: &RunArtifact, outcome: Outcome) -> Option<Lead> {
     let (variant, verdict) = leading_verdict(artifact, outcome)?;
-    let word = if outcome == Outcome::Broken { "BROKEN" } else { "ALLOWED" };
+    let word = if outcome == Outcome::Broken { Word::Broken } else { Word::Allowed };
     let (sentence, cause) = (
         happened(artifact, variant, verdict),
         format!("{}{}", verdict.explanation, elsewhere(artifact, (variant, verdict))),
@@ -338,19 +397,17 @@ fn nothing_written(artifact: &RunArtifact) -> Option<Lead> {
         false => "Nothing was written",
     };
     let text = format!("{what}: this run says nothing about the settings.");
-    Some(Lead { outcome: Outcome::NotTested, word: "NOT TESTED", sentence: text, cause })
+    Some(Lead { outcome: Outcome::NotTested, word: Word::NotTested, sentence: text, cause })
 }
 
 /// Where no fault ever fired that was asked for, nothing is tested, whatever held.
 fn no_fault(artifact: &RunArtifact) -> Option<Lead> {
-    let mut silent = artifact.not_tested.iter().filter(|one| one.what.starts_with("fault "));
-    let is_asked_for = |one: &&NotTested| !one.what.ends_with("(optional)");
     let fired = artifact.variants.iter().any(|variant| !variant.figures.recovery_times.is_empty());
-    let first = silent.find(is_asked_for).filter(|_| !fired)?;
+    let first = artifact.not_tested.iter().find(|one| !one.causes.is_empty()).filter(|_| !fired)?;
     let sentence =
         format!("{} never fired: {}.", format::sentence(&first.what).trim_end_matches('.'), first.reason);
     let cause = "The guarantees were not tested against this fault.".to_owned();
-    Some(Lead { outcome: Outcome::NotTested, word: "NOT TESTED", sentence, cause })
+    Some(Lead { outcome: Outcome::NotTested, word: Word::NotTested, sentence, cause })
 }
 
 /// Of several variants, which to use, and at what cost.
@@ -361,7 +418,7 @@ fn compared(artifact: &RunArtifact, answer: &Answer<'_>) -> Option<Lead> {
     let outcome = if answer.is_clean { Outcome::Held } else { Outcome::Allowed };
     let held = if all_held(artifact) { held(artifact) } else { String::new() };
     let cause = format!("{} {held}", answer.details);
-    Some(Lead { outcome, word: "ANSWER", sentence: answer.sentence.clone(), cause })
+    Some(Lead { outcome, word: Word::Answer, sentence: answer.sentence.clone(), cause })
 }
 
 /// Whether no guarantee was violated in any variant.
@@ -383,7 +440,7 @@ fn is_overloaded(artifact: &RunArtifact) -> bool {
 fn too_short(artifact: &RunArtifact) -> Option<Lead> {
     let cut_off = |variant: &Variant| {
         let refusals = &variant.figures.refusals;
-        refusals.first().is_some_and(|refusal| refusal.why == Refusal::UNTIL_THE_END)
+        refusals.first().is_some_and(|refusal| refusal.is(&Cause::RunEnded))
     };
     let variant = artifact.variants.iter().find(|variant| cut_off(variant))?;
     let verdict = variant.verdict("recovers").filter(|verdict| verdict.undecided > 0)?;
@@ -393,13 +450,13 @@ fn too_short(artifact: &RunArtifact) -> Option<Lead> {
         format::share(failed, all)
     );
     let cause = format::sentence(&verdict.explanation);
-    Some(Lead { outcome: Outcome::NotTested, word: "UNDECIDED", sentence, cause })
+    Some(Lead { outcome: Outcome::NotTested, word: Word::Undecided, sentence, cause })
 }
 
 /// Whether clients died with sends under way, while no send failed and no partition was down.
 fn only_clients_died(variant: &Variant) -> bool {
     let figures = &variant.figures;
-    matches!(figures.refusals.as_slice(), [only] if only.why == Refusal::DIED)
+    matches!(figures.refusals.as_slice(), [only] if only.is(&Cause::ClientDied))
         && figures.longest_outage.as_ref().is_none_or(|outage| length(outage) < OUTAGE_MIN)
 }
 
@@ -426,7 +483,7 @@ fn unavailable(artifact: &RunArtifact) -> Option<Lead> {
     }
     // Whoever was counted out of its group may not write any more: others do its work again.
     let is_fenced = |refusal: &Refusal| {
-        ["UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION"].iter().any(|code| refusal.why.starts_with(code))
+        ["UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION"].iter().any(|code| refusal.has_error(code))
     };
     if main_refusal(figures).is_some_and(is_fenced) {
         return None;
@@ -434,7 +491,7 @@ fn unavailable(artifact: &RunArtifact) -> Option<Lead> {
     let sentence = failures(worst);
     let outage = figures.longest_outage.as_ref().filter(|outage| length(outage) >= OUTAGE_MIN);
     let cause = outage.map_or_else(String::new, stopped);
-    Some(Lead { outcome: Outcome::Allowed, word: "UNAVAILABLE", sentence, cause })
+    Some(Lead { outcome: Outcome::Allowed, word: Word::Unavailable, sentence, cause })
 }
 
 /// Transactions that are not committed are no success, even if every record in them was acknowledged.
@@ -446,7 +503,7 @@ fn uncommitted(artifact: &RunArtifact) -> Option<Lead> {
     }
     let cause = "Consumers with isolation.level=read_committed never see their records.".to_owned();
     let sentence = not_committed(variant, counts);
-    Some(Lead { outcome: Outcome::Allowed, word: "UNAVAILABLE", sentence, cause })
+    Some(Lead { outcome: Outcome::Allowed, word: Word::Unavailable, sentence, cause })
 }
 
 /// `9 of 42 transactions were not committed: they took longer than transaction.timeout.ms=2000.`
@@ -479,7 +536,8 @@ fn stopped(outage: &LongestOutage) -> String {
     let time = format::duration(length(outage));
     let setting = outage.setting.as_ref();
     // Where machines were down no setting decides; a sentence says what its setting does.
-    let setting = setting.map_or_else(String::new, |what| match what.contains('=') && !what.contains(", ") {
+    let are_settings = outage.causes.iter().all(|cause| cause.setting_name().is_some());
+    let setting = setting.map_or_else(String::new, |what| match are_settings {
         true => format!(", determined by {what}"),
         false => format!(": {what}"),
     });
@@ -536,7 +594,7 @@ fn waits(artifact: &RunArtifact) -> String {
     let uncommitted = uncommitted.map(|(variant, counts)| not_committed(variant, counts));
     // Too few to lead, but a setting gave them up: that is worth a sentence.
     let given_up = artifact.variants.iter().filter_map(|variant| {
-        let refusal = main_refusal(&variant.figures).filter(|refusal| refusal.why.contains("retries="))?;
+        let refusal = main_refusal(&variant.figures).filter(|refusal| refusal.has_setting("retries"))?;
         let (failed, _) = failed_of(&variant.figures);
         let sends = format::plural(failed, "send");
         let text = format!("{sends} failed or had an unknown outcome{}: {}.", with(variant), refusal.why);
@@ -604,8 +662,8 @@ fn leading_verdict(artifact: &RunArtifact, outcome: Outcome) -> Option<(&Variant
 fn happened(artifact: &RunArtifact, variant: &Variant, verdict: &GuaranteeVerdict) -> String {
     let (with, affected) = (with(variant), verdict.with_outcome());
     let seeds = format!("in {} of {}", format::count(affected.seeds), format::plural(variant.seeds, "run"));
-    let allowed = match (&verdict.allowed_by, verdict.outcome) {
-        (Some(settings), Outcome::Allowed) => violations::allowed(settings),
+    let allowed = match verdict.outcome {
+        Outcome::Allowed => violations::allowed(verdict.allowing()),
         _ => String::new(),
     };
     if verdict.guarantee == FIRST_QUESTION {
@@ -675,7 +733,7 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
             |first| format::sentence(&format!("{}: {}", first.what, first.reason)),
         );
         let text = "No guarantee was tested: this run proves nothing.".to_owned();
-        return Lead { outcome: Outcome::NotTested, word: "NOT TESTED", sentence: text, cause: why };
+        return Lead { outcome: Outcome::NotTested, word: Word::NotTested, sentence: text, cause: why };
     }
     let text = held(artifact);
     let bound = artifact.variants.iter().map(|variant| variant.seeds).min().unwrap_or(0);
@@ -685,7 +743,7 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
         _ => format!(
             "After {}{each} without a failure, the failure rate could still be up to {} (95 % confidence).",
             format::plural(bound, "run"),
-            format::rule_of_three(bound).trim_start_matches(['<', format::THIN_SPACE])
+            format::failure_rate_max(bound)
         ),
     };
     let cause = format!("{} {cause}", waits(artifact)).trim_start().to_owned();
@@ -695,12 +753,12 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
         let sentence = format!("{who} up with the producers.");
         return Lead {
             outcome: Outcome::Allowed,
-            word: "TOO SLOW",
+            word: Word::TooSlow,
             sentence,
             cause: format!("{text} {cause}"),
         };
     }
-    Lead { outcome: Outcome::Held, word: "HELD", sentence: text, cause }
+    Lead { outcome: Outcome::Held, word: Word::Held, sentence: text, cause }
 }
 
 /// The second question.

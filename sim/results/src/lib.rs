@@ -13,6 +13,7 @@ pub mod swarm;
 
 mod backlog;
 mod catch_up;
+mod cause;
 mod comparison;
 mod connectors;
 mod costs;
@@ -29,11 +30,12 @@ pub mod variant;
 mod violations;
 
 pub use backlog::heaped_up;
+pub use cause::{Cause, Condition, Explanation};
 pub use comparison::{ELIGIBLE_REPLICAS, much_longer, price_of};
 pub use fault_grid::{FaultCell, FaultGrid};
 pub use group_figures::{GROUP_FIGURES, GroupFigure};
-pub use headline::{Headline, failed_run, first_unmet, headline};
+pub use headline::{Headline, Word, failed_run, first_unmet, headline};
 pub use load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
 pub use readers::{lasted, price_of_shorter};
 pub use throughput::UNLIMITED_LATENCY;
-pub use variant::are_of_retention;
+pub use variant::FigureRow;

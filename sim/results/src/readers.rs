@@ -2,8 +2,8 @@
 
 use crate::artifact::{GroupFigures, RunArtifact, Variant};
 use crate::backlog::heaped_up;
-use crate::format;
 use crate::variant::with;
+use crate::{Cause, format};
 
 /// From here on a rebalance is worth a sentence, in nanoseconds. That of an empty group waits 6 s for more members.
 const REBALANCE_MIN: u64 = 6_500_000_000;
@@ -14,8 +14,8 @@ const REJOIN_MILLIS: u64 = 15_000;
 /// A time for which records were there and nobody read them.
 pub(crate) struct Wait<'a> {
     pub(crate) nanos: u64,
-    /// The timeout that decided how long: `session.timeout.ms=45000`.
-    pub(crate) setting: Option<&'a str>,
+    /// What decided how long: `session.timeout.ms=45000`.
+    pub(crate) cause: Option<&'a Cause>,
     /// Whether only the time until the end of the load counts, as for consumers without a group.
     pub(crate) ends_with_the_load: bool,
     sentence: String,
@@ -24,17 +24,17 @@ pub(crate) struct Wait<'a> {
 /// Whether a time was about as long as a setting in milliseconds: `session.timeout.ms=45000`. A static member may come back
 /// long before it is missed, and if every member is away, nobody takes over when it is.
 #[must_use]
-pub fn lasted(setting: &str, nanos: u64) -> bool {
-    let millis = setting.split_once('=').and_then(|(_, value)| value.parse::<u64>().ok());
+pub fn lasted(setting: &Cause, nanos: u64) -> bool {
+    let millis = setting.value().and_then(|value| value.parse::<u64>().ok());
     millis.is_none_or(|millis| {
         (millis / 2..=millis.saturating_add((millis / 2).max(REJOIN_MILLIS))).contains(&(nanos / 1_000_000))
     })
 }
 
-/// What is risked by shortening a timeout that readers wait for, given as `session.timeout.ms=45000` or by its name.
+/// What is risked by shortening a timeout that readers wait for, given by its name.
 #[must_use]
-pub fn price_of_shorter(setting: &str) -> Option<&'static str> {
-    match setting.split('=').next()? {
+pub fn price_of_shorter(name: &str) -> Option<&'static str> {
+    match name {
         "transaction.timeout.ms" => Some("A transaction that takes longer than its timeout is aborted."),
         "session.timeout.ms" | "group.consumer.session.timeout.ms" => {
             Some("A consumer that sends no heartbeat within the session timeout loses its partitions.")
@@ -54,24 +54,24 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
         let (nanos, setting) = (group.standstill_ns?, group.standstill_setting.as_deref());
         let why = setting.map_or_else(String::new, |setting| format!(": it waited for {setting}"));
         let sentence = format!("Group {} stalled for {}{with}{why}.", group.group, format::duration(nanos));
-        Some(Wait { nanos, setting, ends_with_the_load: false, sentence })
+        Some(Wait { nanos, cause: group.causes.standstill.first(), ends_with_the_load: false, sentence })
     });
     let silent = variant.figures.longest_read_outage.as_ref().map(|outage| {
-        // `audit: request.timeout.ms=30000`, if that decided it.
-        let (name, setting) = outage.who.split_once(": ").unzip();
-        let why = setting.map_or_else(String::new, |setting| format!(" ({setting})"));
+        let (name, cause) = (outage.causes.first(), outage.causes.get(1));
+        let why = cause.map_or_else(String::new, |cause| format!(" ({cause})"));
         let nanos = outage.end_ns.saturating_sub(outage.start_ns);
-        let (name, time) = (name.unwrap_or(&outage.who), format::duration(nanos));
+        let (name, time) =
+            (name.map_or_else(|| outage.who.clone(), Cause::to_string), format::duration(nanos));
         let sentence =
             format!("Consumer {name} read nothing for {time}{with} although records were available{why}.");
-        Wait { nanos, setting, ends_with_the_load: true, sentence }
+        Wait { nanos, cause, ends_with_the_load: true, sentence }
     });
     let orphaned = groups().filter(|group| group.takeover.samples > 0).map(|group| {
         let nanos = group.takeover.max_ns;
         // A shorter session does not help while no member is there to take over.
         let had_members = group.without_members_ns.is_none_or(|none| none < nanos / 10 * 9);
-        let session = group.session.as_deref().filter(|_| had_members);
-        let (setting, why) = match (session, group.takeover_sessions) {
+        let session = group.causes.session.as_ref().filter(|_| had_members);
+        let (cause, why) = match (session, group.takeover_sessions) {
             (Some(one), _) if lasted(one, nanos) => (session, format!(" ({one})")),
             (Some(one), Some(count)) => {
                 let count = format::count(count);
@@ -90,7 +90,7 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
             group.group,
             format::duration(nanos)
         );
-        Wait { nanos, setting, ends_with_the_load: false, sentence }
+        Wait { nanos, cause, ends_with_the_load: false, sentence }
     });
     still.chain(silent).chain(orphaned).reduce(longer)
 }
@@ -112,7 +112,7 @@ fn rebalance(variant: &Variant) -> Option<Wait<'_>> {
         };
         let sentence =
             format!("A rebalance of group {} took {}{with}: {why}.", group.group, format::duration(nanos));
-        Wait { nanos, setting: None, ends_with_the_load: false, sentence }
+        Wait { nanos, cause: None, ends_with_the_load: false, sentence }
     });
     rebalanced.reduce(longer)
 }
@@ -234,8 +234,8 @@ fn slow_group(artifact: &RunArtifact) -> Option<String> {
 
 /// Records that were processed more than once break no guarantee, and whoever writes them elsewhere has to know.
 pub(crate) fn repeated(artifact: &RunArtifact) -> Option<String> {
-    let never_commits =
-        |variant: &Variant| variant.verdicts.iter().any(|one| one.luck.as_deref() == Some("commit=never"));
+    let never = Cause::setting("commit", "never");
+    let never_commits = |variant: &Variant| variant.verdicts.iter().any(|one| one.causes.contains(&never));
     // Where results are counted, their verdict says it.
     let counts_results =
         |variant: &Variant| variant.verdicts.iter().any(|one| one.guarantee == "exactly-once-processing");

@@ -1,7 +1,7 @@
 //! Sends that failed: how many, and why.
 
 use crate::artifact::{Figures, Refusal};
-use crate::format;
+use crate::{Cause, format};
 
 /// From this share of sends on, in thousandths, it counts that they fail.
 pub(crate) const FAILED_MIN: u64 = 10;
@@ -23,14 +23,14 @@ pub(crate) fn failed_of(figures: &Figures) -> (u64, u64) {
 /// about as frequent, the one with a setting explains the others.
 pub(crate) fn main_refusal(figures: &Figures) -> Option<&Refusal> {
     let first = figures.refusals.first()?;
-    let explains = |refusal: &&Refusal| refusal.why.contains("min.insync.replicas=");
+    let explains = |refusal: &&Refusal| refusal.has_setting("min.insync.replicas");
     Some(figures.refusals.iter().filter(|one| one.sends >= first.sends / 2).find(explains).unwrap_or(first))
 }
 
-/// `: NOT_ENOUGH_REPLICAS`. Artifacts of all versions store [`Refusal::UNTIL_THE_END`], so it is reworded only when it is shown.
+/// `: NOT_ENOUGH_REPLICAS`. Artifacts of all versions store the same words for [`Cause::RunEnded`], so they are changed only when shown.
 pub(crate) fn because(refusal: &Refusal) -> String {
-    match refusal.why.as_str() {
-        Refusal::UNTIL_THE_END => ": no response before the run ended".to_owned(),
-        why => format!(": {why}"),
+    match refusal.is(&Cause::RunEnded) {
+        true => ": no response before the run ended".to_owned(),
+        false => format!(": {}", refusal.why),
     }
 }

@@ -1,8 +1,8 @@
 //! The figures across sites, for tables and for the headline.
 
 use crate::artifact::{Failover, GuaranteeVerdict, RunArtifact, SiteFigures, SiteLoss, Tally, Variant};
-use crate::format;
-use crate::variant::with;
+use crate::variant::{FigureRow, with};
+use crate::{Cause, format};
 
 /// `12 records`, or `up to 12 records` if runs differ.
 fn records(tally: Tally, noun: &str) -> String {
@@ -22,12 +22,12 @@ fn recovery(rto_ns: u64) -> String {
     if rto_ns == u64::MAX { "never".to_owned() } else { format::duration(rto_ns) }
 }
 
-/// The name of each row, and its cell.
-fn cells(figures: &SiteFigures) -> Vec<(String, String)> {
+/// The owner and the figure of each row, and its cell.
+fn cells(figures: &SiteFigures) -> Vec<(String, String, String)> {
     let mut cells = Vec::new();
     for loss in &figures.losses {
         let mut add =
-            |figure: &str, cell: String| cells.push((format!("site {}: {figure}", loss.site), cell));
+            |figure: &str, cell: String| cells.push((format!("site {}", loss.site), figure.to_owned(), cell));
         add("records lost, mean / most", mean_and_most(loss.records));
         add("oldest lost record (RPO)", format::duration(loss.age_ns));
         loss.rto_ns.into_iter().for_each(|rto| add("clients work again (RTO)", recovery(rto)));
@@ -36,13 +36,18 @@ fn cells(figures: &SiteFigures) -> Vec<(String, String)> {
         let (repeated, skipped) =
             if one.is_real { ("repeated", "skipped") } else { ("would repeat", "would skip") };
         let mut add = |figure: &str, tally| {
-            cells.push((format!("{} in {}: {figure}, mean / most", one.group, one.to), mean_and_most(tally)));
+            cells.push((
+                format!("{} in {}", one.group, one.to),
+                format!("{figure}, mean / most"),
+                mean_and_most(tally),
+            ));
         };
         add(repeated, one.repeated);
         add(skipped, one.skipped);
     }
     for (name, mirror) in &figures.mirrors {
-        let mut add = |figure: &str, cell: String| cells.push((format!("mirror {name}: {figure}"), cell));
+        let mut add =
+            |figure: &str, cell: String| cells.push((format!("mirror {name}"), figure.to_owned(), cell));
         add(
             "copied / duplicates",
             format!("{} / {}", format::count(mirror.copied), format::count(mirror.duplicates)),
@@ -57,15 +62,18 @@ fn cells(figures: &SiteFigures) -> Vec<(String, String)> {
 impl Variant {
     /// A row for each figure across sites that some variant has, with a cell for each variant.
     #[must_use]
-    pub fn site_rows(variants: &[Variant]) -> Vec<(String, Vec<String>)> {
-        let mut rows: Vec<(String, Vec<String>)> = Vec::new();
+    pub fn site_rows(variants: &[Variant]) -> Vec<FigureRow> {
+        let mut rows: Vec<FigureRow> = Vec::new();
         for (index, variant) in variants.iter().enumerate() {
-            for (name, cell) in cells(&variant.figures.sites) {
-                let place = rows.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
-                    rows.push((name, vec!["–".to_owned(); variants.len()]));
-                    rows.len() - 1
-                });
-                rows[place].1[index] = cell;
+            for (owner, figure, cell) in cells(&variant.figures.sites) {
+                let place = rows
+                    .iter()
+                    .position(|row| row.owner == owner && row.figure == figure)
+                    .unwrap_or_else(|| {
+                        rows.push(FigureRow { owner, figure, cells: vec!["–".to_owned(); variants.len()] });
+                        rows.len() - 1
+                    });
+                rows[place].cells[index] = cell;
             }
         }
         rows
@@ -151,8 +159,5 @@ pub(crate) fn repeated(variant: &Variant) -> Option<u64> {
 
 /// Whether the loss of a site is all that allows a violation.
 pub(crate) fn explains(verdict: &GuaranteeVerdict) -> bool {
-    verdict
-        .allowed_by
-        .as_ref()
-        .is_some_and(|settings| settings.split(", ").all(|one| one.starts_with(SiteLoss::ALLOWS)))
+    verdict.allowed_by.is_some() && verdict.causes.iter().all(|cause| matches!(cause, Cause::SiteLoss { .. }))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::artifact::{RunArtifact, StreamFigures, Variant};
 use crate::format;
-use crate::variant::with;
+use crate::variant::{FigureRow, with};
 
 /// The name of a figure, and its text if it is worth a row.
 type Figure = (&'static str, fn(&StreamFigures) -> Option<String>);
@@ -29,7 +29,7 @@ const FIGURES: [Figure; 4] = [
 impl Variant {
     /// A row for each figure that a stream has in some variant, with a cell for each variant.
     #[must_use]
-    pub fn stream_rows(variants: &[Variant]) -> Vec<(String, Vec<String>)> {
+    pub fn stream_rows(variants: &[Variant]) -> Vec<FigureRow> {
         let names: BTreeSet<&String> =
             variants.iter().flat_map(|variant| variant.figures.streams.keys()).collect();
         let mut rows = Vec::new();
@@ -39,7 +39,11 @@ impl Variant {
                 variants.iter().map(|variant| print(variant.figures.streams.get(name)?)).collect();
             if cells.iter().any(Option::is_some) {
                 let cells = cells.into_iter().map(|cell| cell.unwrap_or_else(|| "–".to_owned()));
-                rows.push((format!("{name}: {figure}"), cells.collect()));
+                rows.push(FigureRow {
+                    owner: name.clone(),
+                    figure: figure.to_owned(),
+                    cells: cells.collect(),
+                });
             }
         }
         rows

@@ -12,8 +12,8 @@ impl Throughput {
     /// `12 300 records/s, 12.6 MB/s`.
     #[must_use]
     pub fn in_words(&self) -> String {
-        let records = format::rate(self.records_per_second).replace("/s", " records/s");
-        format!("{records}, {}/s", format::bytes(self.bytes_per_second))
+        let records = format::rate_without_unit(self.records_per_second);
+        format!("{records} records/s, {}/s", format::bytes(self.bytes_per_second))
     }
 }
 

@@ -1,5 +1,6 @@
 //! What several kinds of sentences ask of a variant: its name, its losses and its longest outage.
 
+use crate::Cause;
 use crate::artifact::{GuaranteeVerdict, Percentiles, RunArtifact, Variant};
 
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
@@ -20,20 +21,33 @@ pub(crate) fn with(variant: &Variant) -> String {
 
 /// Whether records are only gone because they were old or many: that is what was asked for.
 pub(crate) fn by_retention(verdict: &GuaranteeVerdict) -> bool {
-    verdict.allowed_by.as_deref().is_some_and(are_of_retention)
+    verdict.allowed_by.is_some() && verdict.causes.iter().all(Cause::is_retention)
 }
 
-/// Whether settings that allow something, joined by `, `, are those of retention and no others.
-#[must_use]
-pub fn are_of_retention(settings: &str) -> bool {
-    settings.split(", ").all(|one| one.starts_with("retention."))
+/// A figure of a stream, a connector, a site or a mirror, in every variant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FigureRow {
+    /// Whose it is: `site east`.
+    pub owner: String,
+    /// `records lost, mean / most`.
+    pub figure: String,
+    /// One for each variant.
+    pub cells: Vec<String>,
+}
+
+impl FigureRow {
+    /// `site east: records lost, mean / most`.
+    #[must_use]
+    pub fn title(&self) -> String {
+        format!("{}: {}", self.owner, self.figure)
+    }
 }
 
 impl RunArtifact {
     /// Whether a fault fired in any run.
     #[must_use]
     pub fn has_faults(&self) -> bool {
-        self.scenario.marks.iter().any(|mark| mark.what.starts_with("fault ") && mark.fired > 0)
+        self.scenario.marks.iter().any(|mark| !mark.causes.is_empty() && mark.fired > 0)
     }
 }
 

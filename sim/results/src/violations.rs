@@ -1,6 +1,7 @@
 //! The guarantees that were violated, each with its cause, for those that the headline does not lead with.
 
-use crate::artifact::{Outcome, RunArtifact, Variant};
+use crate::Cause;
+use crate::artifact::{GuaranteeVerdict, Outcome, RunArtifact, Variant};
 
 /// The most variants that are named.
 const NAMED_MAX: usize = 2;
@@ -10,11 +11,12 @@ pub(crate) fn title<'a>(artifact: &'a RunArtifact, id: &'a str) -> &'a str {
     artifact.guarantee(id).map_or(id, |found| &found.title)
 }
 
-/// `; acks=1 allows it`, of settings that are joined by `, `.
-pub(crate) fn allowed(settings: &str) -> String {
-    match settings.rsplit_once(", ") {
-        Some((others, last)) => format!("; {others} and {last} allow it"),
-        None => format!("; {settings} allows it"),
+/// `; acks=1 allows it`; nothing without a cause.
+pub(crate) fn allowed(causes: &[Cause]) -> String {
+    match causes {
+        [] => String::new(),
+        [only] => format!("; {only} allows it"),
+        [others @ .., last] => format!("; {} and {last} allow it", Cause::listed(others)),
     }
 }
 
@@ -58,16 +60,11 @@ fn predicate(artifact: &RunArtifact, id: &str, outcome: Outcome) -> String {
         (..=NAMED_MAX, _) => format!(" with {}", labels.join(" and with ")),
         (some, all) => format!(" in {some} of {all} variants"),
     };
-    let mut settings: Vec<&str> = Vec::new();
-    let causes = variants.iter().filter_map(|variant| variant.verdict(id)?.allowed_by.as_deref());
-    for setting in causes.flat_map(|settings| settings.split(", ")) {
-        if !settings.contains(&setting) {
-            settings.push(setting);
-        }
-    }
+    let verdicts = variants.iter().filter_map(|variant| variant.verdict(id));
+    let causes = Cause::distinct(verdicts.flat_map(GuaranteeVerdict::allowing));
     match outcome {
         Outcome::Broken => format!("broken{place}, although the settings promise it"),
-        _ if settings.is_empty() => format!("violated{place}"),
-        _ => format!("violated{place}{}", allowed(&settings.join(", "))),
+
+        _ => format!("violated{place}{}", allowed(&causes)),
     }
 }

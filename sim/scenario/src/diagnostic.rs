@@ -60,6 +60,8 @@ pub struct Diagnostic {
     pub label: String,
     /// What would be right.
     pub help: Option<String>,
+    /// The settings that it lists, if it is the warning that they have no effect in the simulator.
+    pub unused_settings: Vec<String>,
 }
 
 /// A problem inside a short text (a quantity, a target, an expression), before its place in the file is known.
@@ -75,6 +77,8 @@ pub struct TextProblem {
     pub label: String,
     /// What would be right.
     pub help: Option<String>,
+    /// See [`Diagnostic::unused_settings`].
+    pub(crate) unused_settings: Vec<String>,
 }
 
 impl PartialEq for Code {
@@ -85,7 +89,14 @@ impl PartialEq for Code {
 
 impl TextProblem {
     pub(crate) fn new(code: &'static Code, at: Range<usize>, message: impl Into<String>) -> Self {
-        TextProblem { code, at, message: message.into(), label: "here".to_owned(), help: None }
+        TextProblem {
+            code,
+            at,
+            message: message.into(),
+            label: "here".to_owned(),
+            help: None,
+            unused_settings: Vec::new(),
+        }
     }
 
     pub(crate) fn label(mut self, label: impl Into<String>) -> Self {
@@ -233,6 +244,11 @@ impl<'a> Sink<'a> {
             span: Span { start, end },
             line: self.lines.line(start),
             column: self.lines.column(start),
+            unused_settings: problem
+                .unused_settings
+                .iter()
+                .map(|name| printable(name, MESSAGE_MAX))
+                .collect(),
             label: printable(&problem.label, MESSAGE_MAX),
             help: problem.help.as_deref().map(|help| printable(help, help_max)),
         };

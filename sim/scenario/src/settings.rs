@@ -413,18 +413,26 @@ impl LeftOut {
 fn tell_passed_over(sink: &mut Sink<'_>, settings: &[(String, Span)]) {
     let Some((first, span)) = settings.first() else { return };
     let is_kafkas = |name: &str| SETTINGS.iter().any(|known| known.name == name);
-    let problem = if settings.len() == 1 {
+    let (problem, unused_settings) = if settings.len() == 1 {
         let message = format!("`{}` has no effect in the simulator", shorten(first));
-        TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect")
+        (
+            TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect"),
+            vec![shorten(first)],
+        )
     } else {
         let names: Vec<String> = settings
             .iter()
             .map(|(name, _)| if is_kafkas(name) { name.clone() } else { shorten(name) })
             .collect();
         let message = format!("{} settings have no effect in the simulator", settings.len());
-        TextProblem::new(codes::NO_EFFECT, 0..0, message).label("the first of them").help(names.join(", "))
+        (
+            TextProblem::new(codes::NO_EFFECT, 0..0, message)
+                .label("the first of them")
+                .help(names.join(", ")),
+            names,
+        )
     };
-    sink.push(*span, problem);
+    sink.push(*span, TextProblem { unused_settings, ..problem });
 }
 
 /// The setting of the scope that was probably meant.
@@ -457,7 +465,8 @@ pub(crate) fn origin(sink: &Sink<'_>, node: &Node) -> Origin {
 
 fn bad_value(sink: &mut Sink<'_>, node: &Node, key: &Key, value: &str, problem: &str) {
     let name = key.name;
-    if let Some(only) = key.only.filter(|_| problem.starts_with("not built")) {
+    let kafka_takes_it = Key { only: None, ..*key }.parse(value).is_ok();
+    if let Some(only) = key.only.filter(|_| kafka_takes_it) {
         let message = format!("`{name}` = {} is part of Kafka but not implemented yet", shorten(value));
         let problem =
             TextProblem::new(codes::NOT_BUILT, 0..0, message).label(format!("only {only} is supported"));

@@ -8,12 +8,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tribunal_results::artifact::{ConnectorFigures, SiteFigures};
 use tribunal_results::heaped_up;
+use tribunal_results::{Cause, Explanation};
 use tribunal_scenario::Plan;
 
 use super::RunSummary;
 use crate::evidence::traffic::RackTraffic;
 use crate::judge::measure::{
-    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, StreamFigures, Throughput,
+    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Refusals, Span, StreamFigures, Throughput,
     TransactionCounts, add_to,
 };
 
@@ -30,6 +31,8 @@ pub struct OutageFound {
     pub fault: Option<String>,
     /// The setting that decided how long it was.
     pub setting: Option<String>,
+    /// What `setting` names. For a wait of a consumer, what `who` names.
+    pub causes: Vec<Cause>,
     /// Place of the seed in the campaign.
     place: usize,
 }
@@ -185,7 +188,7 @@ pub struct Totals {
     #[serde(default)]
     pub end_to_end: BTreeMap<String, Latencies>,
     /// Why sends failed or have no known end.
-    pub refusals: BTreeMap<String, u64>,
+    pub refusals: Refusals,
     /// How transactions ended.
     pub transactions: TransactionCounts,
     /// Recovery times by fault, ascending within a fault; without end where nothing was acknowledged afterwards.
@@ -219,9 +222,10 @@ pub struct Totals {
 impl Totals {
     /// The figures of one run; `place` is the place of its seed in the campaign.
     pub(super) fn of(place: usize, plan: &Plan, measured: Measured, summary: &RunSummary) -> Totals {
-        let found = |who: String, span: Span, setting: Option<String>| {
+        let found = |who: String, span: Span, why: Option<Explanation>| {
             let fault = measured.fault_behind(span).map(str::to_owned);
-            OutageFound { seed: summary.seed, span, who, fault, setting, place }
+            let (setting, causes) = why.map(|why| (Some(why.text), why.causes)).unwrap_or_default();
+            OutageFound { seed: summary.seed, span, who, fault, setting, causes, place }
         };
         let longest = measured.longest_outage();
         let longest_outage =
@@ -234,8 +238,10 @@ impl Totals {
             .out_of_sync
             .as_ref()
             .map(|(who, span)| OutageFound { fault: None, ..found(who.to_string(), *span, None) });
-        let longest_read_outage =
-            measured.longest_read_outage().map(|(who, span)| found(who.clone(), span, None));
+        let longest_read_outage = measured.longest_read_outage().map(|(who, span)| OutageFound {
+            causes: who.causes.clone(),
+            ..found(who.text.clone(), span, None)
+        });
         let mut recovery: BTreeMap<String, Vec<Duration>> = BTreeMap::new();
         for fault in &summary.faults {
             if let Some(rto) = fault.rto {
@@ -311,9 +317,7 @@ impl Totals {
             let longest = self.outage_by_fault.entry(fault.clone()).or_default();
             *longest = (*outage).max(*longest);
         }
-        for (why, sends) in &other.refusals {
-            *self.refusals.entry(why.clone()).or_default() += sends;
-        }
+        self.refusals.add(&other.refusals);
         self.transactions.add(&other.transactions);
         longer(&mut self.longest_outage, other.longest_outage.as_ref());
         longer(&mut self.longest_client_outage, other.longest_client_outage.as_ref());

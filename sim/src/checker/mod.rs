@@ -12,6 +12,7 @@ use tribunal_capture_model::Kind as Differs;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_results::Cause;
 use tribunal_scenario::{Guarantee, Plan};
 use tribunal_stream_model::Kind;
 
@@ -48,7 +49,7 @@ pub mod transaction;
 pub use known::Known;
 pub use recovery::{Pending, Recovery};
 use rule::Subject;
-pub use rule::{Allowance, Excuse};
+pub use rule::{Allowance, AllowedBy};
 
 /// One way in which a property failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -106,7 +107,7 @@ pub enum Case {
     /// The slot of this connector has not reached the end of its log.
     Slot(String),
     /// It is about two sites, and this allows it.
-    AcrossSites(Option<Excuse>),
+    AcrossSites(Option<AllowedBy>),
 }
 
 /// What a checker found in one run.
@@ -190,7 +191,7 @@ pub trait Checker {
     }
 
     /// The setting because of which nothing is promised at all: a run in which it held had luck. By default there is none.
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         let _ = plan;
         None
     }

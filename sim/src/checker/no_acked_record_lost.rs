@@ -23,12 +23,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_results::Cause;
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::found::Found;
 use super::rule::record;
 use super::trail::DeletedKeys;
-use super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{AllowedBy, Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::evidence::history::{History, ProducerInfo, RecordId, Send, TransactionEnd};
 
@@ -153,13 +154,13 @@ fn is_undone(history: &History, latest: &BTreeMap<(&TopicPartition, u64), Offset
 }
 
 /// What allows that a delete was undone: the tombstone expired before every replica, or the final read, had come to it.
-fn expired(run: &FinishedRun<'_>, lost: &Lost<'_>) -> Option<Excuse> {
+fn expired(run: &FinishedRun<'_>, lost: &Lost<'_>) -> Option<AllowedBy> {
     let offset = lost.offset.filter(|_| run.history.is_tombstone(lost.send.record))?;
     let millis = run.delete_retention(&run.history.compacted.get(lost.partition)?.topic)?;
     let has_expired = run.may_have_expired(lost.partition, offset, lost.send.invoked, run.end);
     (has_expired && !run.was_lost_before_cleaning(lost.send)).then(|| {
-        Excuse::new(
-            format!("delete.retention.ms={millis}"),
+        AllowedBy::new(
+            Cause::setting("delete.retention.ms", millis),
             "Compaction removes a tombstone after delete.retention.ms. A replica or a consumer that is further behind keeps the old value and never gets the tombstone, so the deleted key comes back.",
         )
     })
@@ -207,7 +208,7 @@ fn is_deleted_and_not_missed(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
 }
 
 /// Whether retention has taken it. With acks=0 only a consumer knows where it stood.
-fn deleted(run: &FinishedRun<'_>, lost: &Lost<'_>) -> Option<Excuse> {
+fn deleted(run: &FinishedRun<'_>, lost: &Lost<'_>) -> Option<AllowedBy> {
     let offset = lost.offset.or_else(|| run.removed_from(lost.partition, lost.send.record))?;
     run.retention(lost.partition, offset, lost.send)
 }
@@ -242,7 +243,7 @@ impl Checker for NoAckedRecordLost {
             .or_else(|| record::gone(run, lost.send))
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         risks(plan).into_iter().next().map(|risk| risk.setting)
     }
 
@@ -254,7 +255,7 @@ impl Checker for NoAckedRecordLost {
 
 /// A setting with which acknowledged records can be lost.
 pub(crate) struct Risk {
-    pub(crate) setting: String,
+    pub(crate) setting: Cause,
     /// What to set instead.
     pub(crate) safe: &'static str,
 }
@@ -266,17 +267,25 @@ pub(crate) fn risks(plan: &Plan) -> Vec<Risk> {
     let is_unclean = plan.topics.iter().any(|topic| topic.config.unclean_leader_election_enable);
     let of_topics = [
         // A single copy is none more, however many are asked for.
-        (written().any(|topic| topic.replication == 1), "replication.factor=1", "replication factor 3"),
+        (
+            written().any(|topic| topic.replication == 1),
+            Cause::setting("replication.factor", 1),
+            "replication factor 3",
+        ),
         (
             written().any(|topic| topic.config.min_insync_replicas == 1),
-            "min.insync.replicas=1",
+            Cause::setting("min.insync.replicas", 1),
             "min.insync.replicas=2",
         ),
-        (is_unclean, "unclean.leader.election.enable=true", "unclean.leader.election.enable=false"),
+        (
+            is_unclean,
+            Cause::setting("unclean.leader.election.enable", true),
+            "unclean.leader.election.enable=false",
+        ),
     ];
     let of_topics = of_topics.into_iter().filter(|(is_there, ..)| *is_there);
-    let of_topics = of_topics.map(|(_, setting, safe)| Risk { setting: setting.to_owned(), safe });
-    let of_writers = careless.map(|acks| Risk { setting: format!("acks={acks}"), safe: "acks=all" });
+    let of_topics = of_topics.map(|(_, setting, safe)| Risk { setting, safe });
+    let of_writers = careless.map(|acks| Risk { setting: Cause::setting("acks", acks), safe: "acks=all" });
     of_writers.into_iter().chain(of_topics).collect()
 }
 
@@ -497,7 +506,7 @@ mod tests {
         let run = sample.finished();
         let judged = |violation: &Violation| {
             let lost = Lost::of(run.history, violation).expect("a lost record");
-            (lost.offset.expect("acks=all").0, expired(&run, &lost).map(|excuse| excuse.setting))
+            (lost.offset.expect("acks=all").0, expired(&run, &lost).map(|allowed_by| allowed_by.listed()))
         };
         finding(&sample).violations.iter().map(judged).collect()
     }

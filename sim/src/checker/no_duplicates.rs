@@ -9,13 +9,14 @@
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
+use tribunal_results::Cause;
 use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::{Alteration, Altered};
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::found::Found;
 use super::rule::record;
-use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{AllowedBy, Case, Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::RecordId;
@@ -84,7 +85,7 @@ fn split_after_it_was_written(
     run: &FinishedRun<'_>,
     record: RecordId,
     partition: &TopicPartition,
-) -> Option<Excuse> {
+) -> Option<AllowedBy> {
     let (send, writer) = (run.history.send(record)?, run.producer(record.producer)?);
     let meanwhile = |fault: &&FaultRecord| {
         fault.ended >= Some(send.invoked) && fault.began <= send.completed.or(Some(run.end))
@@ -96,17 +97,17 @@ fn split_after_it_was_written(
             Altered::AllBrokers | Altered::Broker(_) => "message.max.bytes",
         };
         let limit = config.get(name)?.parse().ok().filter(|limit: &usize| *limit < writer.config.batch_size)?;
-        Some(Excuse::new(
-            format!("{name}={limit}"),
+        Some(AllowedBy::new(
+            Cause::setting(name, limit),
             "The limit was lowered between a write and its retry. The leader rejected the retry as too large, and did not \
              recognize the smaller batches into which the producer split it.",
         ))
     })
 }
 
-pub(super) fn without_idempotence() -> Excuse {
-    Excuse::new(
-        "enable.idempotence=false",
+pub(super) fn without_idempotence() -> AllowedBy {
+    AllowedBy::new(
+        Cause::setting("enable.idempotence", false),
         "Without idempotence, if a request is written but not acknowledged, the retry writes it again.",
     )
 }
@@ -147,7 +148,7 @@ impl Checker for NoDuplicates {
         allowance(run, copy)
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         record::repeats_unnoticed(plan)
     }
 

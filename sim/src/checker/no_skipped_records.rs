@@ -23,7 +23,7 @@ use tribunal_scenario::Guarantee;
 
 use super::found::Found;
 use super::trail::was_cleaned_up;
-use super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{AllowedBy, Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Delivery, History, MemberLife, Read, Reader, RecordId, TransactionEnd};
@@ -97,7 +97,7 @@ impl Checker for NoSkippedRecords {
     fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
         let by_retention =
-            deleted(run, partition, offset..offset.next(), false).map(|(_, excuse)| excuse.into());
+            deleted(run, partition, offset..offset.next(), false).map(|(_, allowed_by)| allowed_by.into());
         by_retention.or_else(|| {
             run.follows(
                 &Subject::new(Reach::Present, violation.at?).at(partition, offset..=offset).read_at_the_end(),
@@ -144,7 +144,7 @@ fn deleted(
     partition: &TopicPartition,
     offsets: Range<Offset>,
     read_committed: bool,
-) -> Option<(Offset, Excuse)> {
+) -> Option<(Offset, AllowedBy)> {
     run.partition(partition).filter(|state| offsets.start < state.log_start)?;
     run.acknowledged_within(partition, offsets).into_iter().find_map(|(offset, send)| {
         let counts =

@@ -13,11 +13,12 @@ use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_results::Cause;
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::found::Found;
 use super::rule::record;
-use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{AllowedBy, Case, Checker, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{RecordId, Send};
@@ -96,16 +97,15 @@ impl Checker for OrderPerPartition {
         // It was certain when the later of the two was written.
         let subject = run.written_at(&pair.partition, pair.second.1..=pair.first.1).written_by([writer.name]);
         match writer.config.enable_idempotence {
-    true if run.history.session(pair.first.0) != run.history.session(pair.second.0) => Some(Excuse::new(
-        "a producer restart",
-        "Idempotence preserves order only within one producer session. A restarted producer has a new producer id, and requests from its previous session may arrive late.",
+    true if run.history.session(pair.first.0) != run.history.session(pair.second.0) => Some(AllowedBy::new(
+        Cause::ProducerRestart, "Idempotence preserves order only within one producer session. A restarted producer has a new producer id, and requests from its previous session may arrive late.",
     ).into()),
     true => run.judge(&subject, || run.producer_forgotten(pair.first.0, &pair.partition, &(Offset::ZERO..=pair.first.1))),
     false => without_idempotence(run, writer.config, pair).map(Allowance::from).or_else(|| run.follows(&Subject::new(Reach::Present, run.end).within(&pair.partition))),
 }
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         record::repeats_unnoticed(plan)
     }
 
@@ -115,19 +115,26 @@ impl Checker for OrderPerPartition {
 }
 
 /// The setting that allows it for a producer without idempotence.
-fn without_idempotence(run: &FinishedRun<'_>, config: &ProducerConfig, pair: &Inversion) -> Option<Excuse> {
+fn without_idempotence(
+    run: &FinishedRun<'_>,
+    config: &ProducerConfig,
+    pair: &Inversion,
+) -> Option<AllowedBy> {
     if config.acks == Acks::None {
-        return Some(Excuse::new(
-            "acks=0",
+        return Some(AllowedBy::new(
+            Cause::setting("acks", 0),
             "With acks=0, the producer does not detect a broken connection in time, so records sent on a new connection may overtake those still in flight on the old one.",
         ));
     }
     if record::repeats(config) && config.max_in_flight_requests_per_connection > 1 {
-        return Some(Excuse::new(
-            format!(
-                "enable.idempotence=false, max.in.flight.requests.per.connection={}",
-                config.max_in_flight_requests_per_connection
-            ),
+        return Some(AllowedBy::all(
+            vec![
+                Cause::setting("enable.idempotence", false),
+                Cause::setting(
+                    "max.in.flight.requests.per.connection",
+                    config.max_in_flight_requests_per_connection,
+                ),
+            ],
             "Without idempotence, a request that is retried after an error is written after the requests that were in flight with it.",
         ));
     }
@@ -138,8 +145,8 @@ fn without_idempotence(run: &FinishedRun<'_>, config: &ProducerConfig, pair: &In
         send.and_then(Send::acknowledged).is_some_and(|(_, acked)| acked == Some(offset))
     };
     (!in_place(pair.first) || !in_place(pair.second)).then(|| {
-        Excuse::new(
-            "enable.idempotence=false",
+        AllowedBy::new(
+            Cause::setting("enable.idempotence", false),
             "Without idempotence, the leader cannot distinguish a delayed copy of an old request from a new request.",
         )
     })

@@ -26,7 +26,7 @@ use tribunal_scenario::plan::{ConsumerPlan, RECORD_BYTES};
 
 use super::backlog::{Ending, Writes, settled, waiting_within_quota};
 use super::found::Found;
-use super::{Case, Checker, Excuse, Finding, FinishedRun, Pending, Recovery, Violation};
+use super::{AllowedBy, Case, Checker, Finding, FinishedRun, Pending, Recovery, Violation};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
 use crate::evidence::view::{ClusterEventKind, Phase};
@@ -81,7 +81,7 @@ impl Checker for Recovers {
             let reason = format!("after {} s {first}; {why}: raise `settle` in [run]", given.as_secs());
             return found.finding(self.guarantee(), partitions, "partitions").undecided_if(Some(reason));
         }
-        // Something else is stuck, and may have its excuse. Writes that move beside it need none.
+        // Something else is stuck, and may have its cause. Writes that move beside it need none.
         let (moving, stuck): (Vec<Pending>, _) =
             pending.iter().cloned().partition(|what| ending.as_ref().is_some_and(|it| it.is_under_way(what)));
         if !moving.is_empty() && writes(&moving).is_some() {
@@ -176,14 +176,14 @@ fn stuck_without_cause(run: &FinishedRun<'_>) -> u64 {
     unexplained.sum()
 }
 
-/// Excuses the sends without an outcome if each is of a client that has a limit which is too tight.
-fn all_wait_for_a_limit(run: &FinishedRun<'_>) -> Option<Excuse> {
+/// What allows the sends without an outcome if each is of a client that has a limit which is too tight.
+fn all_wait_for_a_limit(run: &FinishedRun<'_>) -> Option<AllowedBy> {
     let waiting = waiting_within_quota(run);
     let tables: BTreeSet<Option<&str>> =
         waiting.iter().map(|send| Some(run.producer(send.record.producer)?.name)).collect();
-    let excuses: Option<Vec<Excuse>> =
+    let allowed_by: Option<Vec<AllowedBy>> =
         tables.into_iter().map(|table| run.stopped_by_a_limit(table)).collect();
-    excuses?.into_iter().next()
+    allowed_by?.into_iter().next()
 }
 
 /// What allows that a partition is not level at the end: a group that is held up still tries to write the same results.

@@ -17,10 +17,12 @@ use tribunal_scenario::action::Action;
 use tribunal_scenario::disk_fault::DiskFaultKind;
 use tribunal_scenario::{Guarantee, Plan};
 
-use super::{Checker, Excuse, Finding, FinishedRun, Known, Recovery, Violation};
+use super::{AllowedBy, Checker, Finding, FinishedRun, Known, Recovery, Violation};
 use crate::evidence::damage::{Damage, DamageKind};
 use crate::evidence::fault::FaultRecord;
-use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
+use crate::evidence::history::{
+    History, ProducerInfo, Read, Reader, RecordId, Send, SendFailure, SendOutcome,
+};
 use crate::evidence::view::{BitFlip, ClusterEvent, ClusterEventKind, ClusterView, PartitionView, Phase};
 use crate::judge::promise::{Verdict, judge};
 use crate::ledger::{Evidence, Ledger, Listener};
@@ -141,8 +143,8 @@ impl Sample {
     }
 
     /// What allows a violation.
-    pub(crate) fn allows(&self, checker: &impl Checker, violation: &Violation) -> Option<Excuse> {
-        checker.allowance(&self.finished(), violation).map(|allowance| allowance.excuse)
+    pub(crate) fn allows(&self, checker: &impl Checker, violation: &Violation) -> Option<AllowedBy> {
+        checker.allowance(&self.finished(), violation).map(|allowance| allowance.allowed_by)
     }
 
     /// The ledger of all that has happened, under the plan as it is now.
@@ -217,7 +219,7 @@ impl Sample {
     pub(crate) fn judged(&self, guarantee: Guarantee) -> String {
         let run = self.outcome();
         match judge(&self.plan, &run, run.finding(guarantee).expect("every guarantee has a finding")) {
-            Verdict::Allowed { setting, .. } => setting,
+            Verdict::Allowed(by) => by.listed(),
             other => format!("{other:?}"),
         }
     }
@@ -247,7 +249,7 @@ impl Sample {
 
     /// Its next send, whose end is unknown.
     pub(crate) fn unknown(&mut self, producer: u32) -> RecordId {
-        self.send(producer, SendOutcome::Unknown("request timed out".to_owned()))
+        self.send(producer, SendOutcome::Unknown(SendFailure::unanswered()))
     }
 
     fn send(&mut self, producer: u32, outcome: SendOutcome) -> RecordId {

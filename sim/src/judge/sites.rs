@@ -16,7 +16,7 @@ fn of_site(plan: &Plan, run: &RunOutcome) -> Vec<Judged> {
 fn weight(verdict: &Verdict) -> u8 {
     match verdict {
         Verdict::Broken => 0,
-        Verdict::Allowed { .. } => 1,
+        Verdict::Allowed(_) => 1,
         Verdict::Undecided { .. } => 2,
         Verdict::Held => 3,
         Verdict::NotTested { .. } => 4,
@@ -30,11 +30,11 @@ fn add(all: &mut Vec<Judged>, mut other: Judged) {
     if weight(&other.verdict) < weight(&known.verdict) {
         std::mem::swap(known, &mut other);
     }
-    if let (Verdict::Allowed { setting, sentence }, Verdict::Allowed { setting: more, sentence: why }) =
-        (&mut known.verdict, &other.verdict)
-        && !setting.contains(more)
+    if let (Verdict::Allowed(by), Verdict::Allowed(more)) = (&mut known.verdict, &other.verdict)
+        && !by.causes.windows(more.causes.len().max(1)).any(|causes| causes == more.causes)
     {
-        (*setting, *sentence) = (format!("{setting}, {more}"), format!("{sentence} {why}"));
+        by.causes.extend_from_slice(&more.causes);
+        by.sentence += &format!(" {}", more.sentence);
     }
     if weight(&known.verdict) == weight(&other.verdict) {
         known.examples.extend(other.examples);
@@ -59,12 +59,11 @@ pub(super) fn joined(plan: &Plan, run: &RunOutcome, measured: &Measured, first: 
     }
     // The checkers of a lost site read what it had. For its clients, only the copies are left.
     for (site, _, records) in measured.across.lost.iter().filter(|(.., records)| *records > 0) {
-        let excuse = lost_with_site(site);
         add(
             &mut all,
             Judged {
                 guarantee: Guarantee::NoAckedRecordLost,
-                verdict: Verdict::Allowed { setting: excuse.setting, sentence: excuse.sentence },
+                verdict: Verdict::Allowed(lost_with_site(site)),
                 checked: 0,
                 unit: "acknowledged records",
                 violated: *records,

@@ -6,11 +6,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason};
 use tribunal_engine::time::Instant;
+use tribunal_results::{Cause, Explanation};
 use tribunal_scenario::expr::{Expr, Facts, Quantity, Value};
 use tribunal_scenario::{Guarantee, Plan, Scenario};
 
 use crate::checker;
-use crate::evidence::history::DIED;
 use crate::evidence::view::{ClusterEventKind, Phase};
 use crate::judge::chain::{loss_chains, signature};
 use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, by_firing, cause, decide, measure};
@@ -53,7 +53,7 @@ pub struct Judged {
     /// The first violations, one sentence each.
     pub examples: Vec<String>,
     /// The setting because of which nothing is promised: if it held, that was luck.
-    pub luck: Option<String>,
+    pub luck: Option<Cause>,
     /// The harm that the first violation follows from which is allowed as a consequence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follows_from: Option<String>,
@@ -164,7 +164,7 @@ pub struct RunSummary {
     pub outage: Duration,
     /// The longest time for which records waited for a reader because of a timeout, and that timeout.
     #[serde(default)]
-    pub read_wait: Option<(Duration, String)>,
+    pub read_wait: Option<(Duration, Explanation)>,
     /// The groups that have more work than they can do, by the name of their table.
     #[serde(default)]
     pub overloads: BTreeMap<String, Overload>,
@@ -237,8 +237,9 @@ pub fn summarise(
         faults: faults(run, measured),
         seen: seen(run),
         sent: measured.counts.sent,
-        unsent: (measured.counts.failed + measured.counts.unknown)
-            .saturating_sub(measured.refusals.get(DIED).copied().unwrap_or(0)),
+        unsent: (measured.counts.failed + measured.counts.unknown).saturating_sub(
+            measured.refusals.iter().filter(|one| one.is(&Cause::ClientDied)).map(|one| one.sends).sum(),
+        ),
         acked: measured.counts.acked,
         uncommitted: measured.transactions.mostly_failed(),
         outage: measured.longest_outage().map_or(Duration::ZERO, |(_, span)| span.length()),
@@ -262,8 +263,9 @@ pub fn summarise(
 pub(super) fn judged(plan: &Plan, run: &RunOutcome, judgement: &Judgement<'_>) -> Judged {
     let finding = judgement.finding;
     let broken = judgement.verdict == Verdict::Broken;
-    let all = finding.violations.iter().zip(&judgement.excuses);
-    let decisive = all.filter(|(_, excuse)| excuse.is_none() == broken).map(|(violation, _)| violation);
+    let all = finding.violations.iter().zip(&judgement.allowed_by);
+    let decisive =
+        all.filter(|(_, allowed_by)| allowed_by.is_none() == broken).map(|(violation, _)| violation);
     Judged {
         guarantee: finding.guarantee,
         verdict: judgement.verdict.clone(),
@@ -295,7 +297,7 @@ fn answer(plan: &Plan, facts: RunFacts<'_>, expectation: usize, condition: &Expr
 pub(super) fn rank(judged: &[Judged]) -> Rank {
     let one = |judged: &Judged| match judged.verdict {
         Verdict::Broken => Rank::Broken,
-        Verdict::Allowed { .. } => Rank::Allowed,
+        Verdict::Allowed(_) => Rank::Allowed,
         Verdict::Held | Verdict::Undecided { .. } | Verdict::NotTested { .. } => Rank::Quiet,
     };
     judged.iter().map(one).min().unwrap_or(Rank::Quiet)

@@ -157,8 +157,8 @@ proptest! {
         let judgements = promise::judge_all(&plan, &run);
         let losses = promise::on(&judgements, Guarantee::NoAckedRecordLost).expect("it is always judged");
         let lost = losses.finding.violated();
-        prop_assert_eq!(losses.excuses.len() as u64, lost);
-        prop_assert!(losses.verdict != Verdict::Broken, "{:?}", losses.excuses);
+        prop_assert_eq!(losses.allowed_by.len() as u64, lost);
+        prop_assert!(losses.verdict != Verdict::Broken, "{:?}", losses.allowed_by);
 
         let artifact = artifact(&plan, &run);
         let variant = &artifact.variants[0];

@@ -30,7 +30,6 @@ pub use listener::{Evidence, Listener};
 pub use permit::{Permit, Setting, Why};
 pub use places::{Place, Places};
 pub use true_log::{Fate, TrueLog};
-pub(crate) use words::TOO_SOON;
 
 /// The harm of a finished run.
 #[derive(Clone, Debug, Default)]

@@ -63,6 +63,8 @@ pub enum Setting {
     TooSoon(FileLossKind),
     /// This fault hit a broker after a clean shutdown.
     AfterCleanShutdown(FileLossKind),
+    /// A reassignment left fewer in-sync replicas than the minimum.
+    Reassignment,
     /// A course of events, in words.
     Events(&'static str),
 }
@@ -358,11 +360,11 @@ fn lasting(
                 _ => None,
             });
             let (_, replicas) = moves.filter(|(ended, _)| *ended <= until).max_by_key(|(ended, _)| *ended)?;
-            let events = Setting::Events("reassign (to fewer in-sync replicas than min.insync.replicas)");
+
             (!compares_logs
                 && !eligible.is_empty()
                 && eligible.iter().all(|broker| !replicas.contains(broker)))
-            .then(|| by(events, Why::OnlyRemovedAreEligible))
+            .then(|| by(Setting::Reassignment, Why::OnlyRemovedAreEligible))
         }
         Obstacle::AwaitsOperator => {
             compares_logs.then(|| by(value("protocol", "longest-log-leads"), Why::NoLogIsWhole))

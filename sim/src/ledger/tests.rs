@@ -8,6 +8,7 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_engine::variant::{EligibleLeaders, LastResort};
+use tribunal_results::Cause;
 use tribunal_scenario::Guarantee;
 use tribunal_scenario::file_loss::FileLossKind;
 
@@ -38,7 +39,13 @@ fn entries(sample: &Sample) -> Vec<String> {
             Harm::Expired => "expired".to_owned(),
             Harm::Misdecided { .. } => "misdecided".to_owned(),
         };
-        format!("{harm}: {}", entry.permit.as_ref().map_or_else(|| "BROKEN".to_owned(), Permit::setting))
+        format!(
+            "{harm}: {}",
+            entry
+                .permit
+                .as_ref()
+                .map_or_else(|| "BROKEN".to_owned(), |permit| Cause::listed(&permit.causes()))
+        )
     });
     words.collect()
 }

@@ -1,9 +1,9 @@
-//! Permits and entries as text. It is made last: nothing takes it apart again.
-
-use std::fmt;
+//! Permits as causes, and entries as text. Both are made last.
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_results::{Cause, Condition};
+use tribunal_scenario::action::Hardware;
 use tribunal_scenario::disk_fault::DiskFaultKind;
 
 use super::entry::{Entry, Harm, Lack, Scope};
@@ -11,35 +11,40 @@ use super::permit::{Permit, Setting, Why};
 use crate::evidence::damage::DamageKind;
 use crate::evidence::fault::FaultRecord;
 
-/// Follows the name of a fault if its moment permits the harm, and no setting.
-pub(crate) const TOO_SOON: &str = "before the ISR had fully recovered";
-
-impl fmt::Display for Setting {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Setting {
+    fn cause(&self) -> Cause {
+        let action = |name: &str, condition| Cause::Action { name: name.to_owned(), condition };
         match self {
-            Setting::Value(name, value) => write!(f, "{name}={value}"),
-            Setting::MinIsr(name, value) => write!(f, "{name}={value}"),
-            Setting::Name(words) | Setting::Events(words) => f.write_str(words),
-            Setting::Default(name) => write!(f, "{name} (default)"),
+            Setting::Value(name, value) => Cause::setting(*name, value),
+            Setting::MinIsr(name, value) => Cause::setting(*name, value),
+            Setting::Name(name) => Cause::any_value(*name),
+            Setting::Default(name) => Cause::Default { name: (*name).to_owned() },
             Setting::Disk(kind) => {
                 let fault = match kind {
                     DamageKind::FlushLied => DiskFaultKind::FsyncLies { share: 1.0 },
                     DamageKind::FlushFailed(_) => DiskFaultKind::FsyncError { share: 1.0 },
                     _ => DiskFaultKind::Corrupt { bits: 1 },
                 };
-                write!(f, "{} ({})", fault.name(), fault.hardware().label())
+                let condition = match fault.hardware() {
+                    Hardware::Legal => Condition::NormalHardware,
+                    Hardware::Rare => Condition::RareHardware,
+                    Hardware::Illegal => Condition::FaultyHardware,
+                };
+                action(fault.name(), condition)
             }
-            Setting::TooSoon(fault) => write!(f, "{} {TOO_SOON}", fault.name()),
-            Setting::AfterCleanShutdown(fault) => write!(f, "{} after a clean shutdown", fault.name()),
+            Setting::TooSoon(fault) => action(fault.name(), Condition::BeforeRecovery),
+            Setting::AfterCleanShutdown(fault) => action(fault.name(), Condition::AfterCleanShutdown),
+            Setting::Reassignment => action("reassign", Condition::BelowMinIsr),
+            Setting::Events(words) => Cause::events(*words),
         }
     }
 }
 
 impl Permit {
-    /// Its settings as a verdict names them: `replication.factor=1, flush.messages=20`.
+    /// Its settings as a verdict names them.
     #[must_use]
-    pub fn setting(&self) -> String {
-        self.settings.iter().map(Setting::to_string).collect::<Vec<_>>().join(", ")
+    pub fn causes(&self) -> Vec<Cause> {
+        self.settings.iter().map(Setting::cause).collect()
     }
 }
 

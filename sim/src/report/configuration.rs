@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_results::Cause;
 use tribunal_results::artifact::{Setting as Shown, Warning};
 use tribunal_scenario::plan::{Origin, Setting};
 use tribunal_scenario::{Diagnostic, Places, Scenario};
@@ -35,6 +36,13 @@ pub(super) fn settings(scenario: &Scenario, campaign: &Campaign) -> Vec<Shown> {
 }
 
 fn one(setting: &Setting, (file, places): (&str, &Places<'_>), variant: Option<String>) -> Shown {
+    let line = match &setting.origin {
+        Origin::File { line } | Origin::Matrix { line, .. } | Origin::Library { line, .. } => Some(*line),
+        Origin::Default | Origin::Cluster { .. } => None,
+    };
+    let source = line.map(|line| places.of_line(line).0);
+    let is_settings_file =
+        source.is_some_and(|source| !source.is_empty() && source != file && !source.ends_with(".toml"));
     Shown {
         scope: setting.table.replacen('.', " ", 1),
         name: setting.name.to_owned(),
@@ -47,6 +55,7 @@ fn one(setting: &Setting, (file, places): (&str, &Places<'_>), variant: Option<S
             Origin::Library { by, line } => format!("default of {by}, {}", written(places, file, *line)),
             Origin::Cluster { name } => format!("cluster {name}"),
         },
+        causes: is_settings_file.then_some(Cause::SettingsFile).into_iter().collect(),
         changed: !matches!(setting.origin, Origin::Default),
         variant,
     }

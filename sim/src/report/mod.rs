@@ -13,6 +13,7 @@ mod variant;
 pub use guarantee::how_checked;
 use identity::run_id;
 pub use identity::{first_failure, leading_case, to_shrink};
+use tribunal_results::Cause;
 use tribunal_results::artifact::{
     Campaign as Seeds, CampaignRow, Coverage, FORMAT, LossSignature, Outcome, RunArtifact, RunIdentity,
     Scenario as Source, SourceMark,
@@ -34,12 +35,14 @@ pub fn artifact(
 ) -> RunArtifact {
     let variants: Vec<_> =
         campaign.variants.iter().map(|result| variant::variant(scenario, result)).collect();
+    let protocols = protocols(scenario, campaign);
     let mut artifact = RunArtifact {
         format: FORMAT,
         run: RunIdentity {
             id: run_id(scenario, campaign, version),
             engine_version: version.to_owned(),
-            protocol_variant: protocol(scenario, campaign),
+            protocol_variant: protocols.join(", "),
+            causes: protocols.iter().map(|name| Cause::setting("protocol", name)).collect(),
             network: scenario.run.network.to_string(),
             reproduce: String::new(),
             event_hash: String::new(),
@@ -70,11 +73,11 @@ fn hash_of(scenario: &Scenario, campaign: &Campaign, label: &str, seed: u64) -> 
     Some(hash_text(summary.trace_hash))
 }
 
-fn protocol(scenario: &Scenario, campaign: &Campaign) -> String {
+fn protocols(scenario: &Scenario, campaign: &Campaign) -> Vec<&'static str> {
     let mut names: Vec<&str> =
         campaign.variants.iter().map(|result| scenario.variants[result.variant].protocol_name).collect();
     names.dedup();
-    names.join(", ")
+    names
 }
 
 /// The file's name without its folder: an artifact is the same wherever it was made.
@@ -101,11 +104,16 @@ fn marks(scenario: &Scenario, campaign: &Campaign) -> Vec<SourceMark> {
     let mut marks: Vec<SourceMark> = Vec::new();
     for result in &campaign.variants {
         for fault in &scenario.variants[result.variant].faults {
-            let what = format!("fault {}", fault.name);
-            if marks.iter().all(|mark| mark.what != what) {
+            let cause = Cause::Fault { name: fault.name.clone() };
+            if marks.iter().all(|mark| !mark.causes.contains(&cause)) {
                 let faults = || summaries().flat_map(|summary| &summary.faults);
                 let fired = faults().filter(|one| one.fault == fault.name && one.fired).count() as u64;
-                marks.push(SourceMark { line: line(fault.line), fired, what });
+                marks.push(SourceMark {
+                    line: line(fault.line),
+                    fired,
+                    what: cause.to_string(),
+                    causes: vec![cause],
+                });
             }
         }
     }
@@ -118,6 +126,7 @@ fn marks(scenario: &Scenario, campaign: &Campaign) -> Vec<SourceMark> {
                 line: line(expectation.line),
                 fired,
                 what: format!("happens {condition}"),
+                causes: Vec::new(),
             });
         }
     }

@@ -1,5 +1,6 @@
 //! The data of a swarm's page.
 
+use tribunal_results::Cause;
 use tribunal_results::swarm::{FORMAT, Finding, Swarm, Verdict, Worlds};
 use tribunal_scenario::action;
 use tribunal_worlds::Fixed;
@@ -15,10 +16,9 @@ pub(crate) fn named(kind: &Kind) -> (Verdict, String) {
         Kind::Panic(message) => (Verdict::Panic, message.clone()),
         Kind::Broken(guarantee) => (Verdict::Broken, guarantee.to_string()),
         Kind::False(expectation) => (Verdict::Broken, expectation.clone()),
-        Kind::Allowed { guarantee, settings } => (
-            Verdict::Allowed,
-            format!("{guarantee} by {}", settings.iter().cloned().collect::<Vec<_>>().join(", ")),
-        ),
+        Kind::Allowed { guarantee, causes } => {
+            (Verdict::Allowed, format!("{guarantee} by {}", Cause::listed(causes)))
+        }
         Kind::Slow(watchdog) => (Verdict::Slow, watchdog.name().to_owned()),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tribunal_results::Cause;
 use tribunal_results::artifact::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LimitReached,
     LongestOutage, RecoveryTime, Refusal, Slowed, Spread, Spreads, StreamFigures, Throughput,
@@ -12,7 +13,6 @@ use tribunal_scenario::plan::ProducerPlan;
 use tribunal_scenario::{Guarantee, Plan, Scenario};
 
 use crate::campaign::{OutageFound, RunFigures, Totals, VariantResult, verdict};
-use crate::evidence::history::WAITED;
 use crate::judge::exhibit::{group_figures, percentiles};
 use crate::judge::measure::{self, Latencies, ProduceLatency};
 
@@ -265,14 +265,14 @@ fn outage(found: &OutageFound) -> LongestOutage {
         who: found.who.clone(),
         fault: found.fault.clone(),
         setting: found.setting.clone(),
+        causes: found.causes.clone(),
     }
 }
 
 fn refusals(totals: &Totals) -> Vec<Refusal> {
-    let one = |(why, sends): (&String, &u64)| Refusal { why: why.clone(), sends: *sends };
-    let mut refusals: Vec<Refusal> = totals.refusals.iter().map(one).collect();
+    let mut refusals: Vec<Refusal> = totals.refusals.iter().cloned().collect();
     // Records that waited behind others say nothing of the reason.
-    let waited = |refusal: &Refusal| refusal.why == WAITED;
+    let waited = |refusal: &Refusal| refusal.causes.last() == Some(&Cause::EarlierRecords);
     refusals.sort_by_key(|refusal| (waited(refusal), std::cmp::Reverse(refusal.sends)));
     refusals
 }

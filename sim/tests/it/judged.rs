@@ -19,10 +19,11 @@ mod varying_load;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
+use serde_json::Value;
 use tribunal_results::artifact::{
     BrokerState, ExpectationStatus, GuaranteeVerdict, Outcome, RunArtifact, Variant,
 };
-use tribunal_results::headline;
+use tribunal_results::{Word, headline};
 use tribunal_scenario::seeds::SeedSet;
 use tribunal_scenario::{Diagnostic, Plan, Scenario, parse};
 use tribunal_sim::campaign::{self, Campaign, CampaignOptions};
@@ -32,7 +33,26 @@ use tribunal_sim::run::{RunOptions, RunOutcome, run};
 /// Runs a scenario of `judged/` with parts of its text replaced.
 fn judged(file: &str, changes: &[(&str, &str)], seeds: &[u64]) -> RunArtifact {
     let (scenario, warnings, campaign) = campaign_of(file, changes, seeds);
-    report::artifact(&scenario, &warnings, &campaign, "test")
+    let artifact = report::artifact(&scenario, &warnings, &campaign, "test");
+    assert_eq!(as_earlier_releases_wrote_it(&artifact), artifact, "its text names its causes");
+    artifact
+}
+
+/// The artifact after it was written without its causes, and read again.
+fn as_earlier_releases_wrote_it(artifact: &RunArtifact) -> RunArtifact {
+    fn remove_causes(json: &mut Value) {
+        match json {
+            Value::Object(fields) => {
+                fields.remove("causes");
+                fields.values_mut().for_each(remove_causes);
+            }
+            Value::Array(items) => items.iter_mut().for_each(remove_causes),
+            _ => {}
+        }
+    }
+    let mut json = serde_json::to_value(artifact).expect("plain data");
+    remove_causes(&mut json);
+    RunArtifact::from_json(&json.to_string()).expect("an artifact")
 }
 
 /// The advice for its first seed.
@@ -219,7 +239,7 @@ fn no_figure_contains_the_start_of_the_simulation() {
 fn sends_that_fail_for_long_are_the_headline_with_their_reason() {
     let artifact = judged("held-and-useless.toml", &[], &[1]);
     let headline = headline(&artifact);
-    assert_eq!(headline.word, "UNAVAILABLE");
+    assert_eq!(headline.word, Word::Unavailable);
     assert!(headline.sentence.contains("min.insync.replicas=2 of 2 replicas"), "{}", headline.sentence);
 }
 
@@ -659,7 +679,7 @@ config = { "max.poll.interval.ms" = 5000, "auto.offset.reset" = "earliest" }"#;
 
 "#;
     let headline = headline(&small_group(faults, &[("\"earliest\" }\n\n", named)]));
-    assert_ne!(headline.word, "HELD");
+    assert_ne!(headline.word, Word::Held);
     assert_says(&format!("{} {}", headline.cause, headline.also), "UNRELEASED_INSTANCE_ID");
 }
 
@@ -725,7 +745,7 @@ fn members_that_give_up_are_told_of_although_others_do_their_work() {
 
 #[test]
 fn a_group_that_can_never_keep_up_is_the_headline() {
-    assert_eq!(headline(&judged("too-slow-and-a-crash.toml", &[], &[1])).word, "TOO SLOW");
+    assert_eq!(headline(&judged("too-slow-and-a-crash.toml", &[], &[1])).word, Word::TooSlow);
 }
 
 #[test]
@@ -1300,7 +1320,7 @@ fn a_transaction_may_stay_open_while_brokers_are_fenced_again_and_again() {
 }
 
 /// What is told of a group of so many members with 2.5 s of work every second, under a fault that strikes three times.
-fn resized_group(members: u32, partitions: u32, fault: &str) -> (&'static str, String) {
+fn resized_group(members: u32, partitions: u32, fault: &str) -> (Word, String) {
     let keys = format!(r#"fault.k = {{ from = "2s", every = "1s", times = 3, {fault} }}"#);
     let changes = [
         ("5m", "60s"),
@@ -1316,11 +1336,11 @@ fn resized_group(members: u32, partitions: u32, fault: &str) -> (&'static str, S
 fn a_group_is_too_slow_with_the_members_that_it_has_in_the_end() {
     let removed = r#"action = "remove", target = "any(consumer billing)""#;
     let (word, cause) = resized_group(4, 4, removed);
-    assert_eq!(word, "TOO SLOW");
+    assert_eq!(word, Word::TooSlow);
     assert_says(&cause, "takes at least 3 members; it has 1 at the end.");
     assert_eq!(resized_group(7, 8, removed).0, "HELD");
     let (word, cause) = resized_group(2, 2, r#"action = "add", target = "consumer billing""#);
-    assert_eq!(word, "TOO SLOW");
+    assert_eq!(word, Word::TooSlow);
     assert_says(&cause, "only 2 of its 5 got a partition at the end.");
 }
 

@@ -154,7 +154,7 @@ fn capture_keeps_its_guarantees_under_crashes_and_a_killed_worker_repeats_what_i
         }
         let twice = verdict(&plan, &outcome, NoChangeTwice);
         assert!(
-            matches!(&twice, Verdict::Allowed { setting, .. } if setting.starts_with("offset.flush.interval.ms=")),
+            matches!(&twice, Verdict::Allowed(by) if by.listed().starts_with("offset.flush.interval.ms=")),
             "{twice:?}"
         );
         let duplicates = outcome.finding(NoChangeTwice).expect("judged").violated();
@@ -200,7 +200,7 @@ fn topologies_keep_their_processing_guarantee_under_crashes_and_rebalances() {
         );
         let without = verdicts("guarantee=at-least-once");
         assert!(
-            matches!(without, [Verdict::Held, Verdict::Held, Verdict::Held | Verdict::Allowed { .. }]),
+            matches!(without, [Verdict::Held, Verdict::Held, Verdict::Held | Verdict::Allowed(_)]),
             "{name}: {without:?}"
         );
     }
@@ -243,7 +243,7 @@ fn records_below_the_first_position_of_a_group_are_missed_and_the_loss_of_the_lo
         let plan = variant(&format!("../sim/tests/regressions/{file}.toml"), "");
         let verdict = verdict(&plan, &run(&plan, 4, RunOptions::default()), Guarantee::AtLeastOnceProcessing);
         let names_the_loss =
-            matches!(&verdict, Verdict::Allowed { setting, .. } if setting.contains("replication.factor=1"));
+            matches!(&verdict, Verdict::Allowed(by) if by.listed().contains("replication.factor=1"));
         assert!(names_the_loss, "{file}: {verdict:?}");
     }
 }

@@ -136,7 +136,7 @@ fn the_only_copy_decides_how_long_an_outage_lasts_also_if_it_is_moved_afterwards
     let stop = r#"at = "2s", for = "20s", action = "restart", target = "leader(orders/0)""#;
     let moved = r#"at = "5s", action = "reassign", partition = "orders/0", replicas = [3]"#;
     let measured = measured("partitions = 1, replication = 1", stop, moved);
-    assert_eq!(measured.outage_setting.as_deref(), Some("replication.factor=1"));
+    assert_eq!(measured.outage_setting.map(|why| why.text).as_deref(), Some("replication.factor=1"));
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn a_follower_is_silent_only_if_the_cut_lies_between_it_and_its_leader() {
     let setting = |a: &str, b: &str| {
         let cut = format!(r#"at = "5s", for = "5s", action = "partition", side-a = {a}, side-b = {b}"#);
         let measured = measured(ONE_PARTITION, &cut, &format!(r#"at = "1s", for = "1ms", {IDLE_CUT}"#));
-        measured.outage_setting.expect("a setting")
+        measured.outage_setting.expect("a setting").text
     };
     let (leader, followers) = (r#""leader(orders/0)""#, r#""followers(orders/0)""#);
     for (a, b, says) in [
@@ -192,7 +192,7 @@ fn a_follower_is_silent_only_if_the_cut_lies_between_it_and_its_leader() {
 fn a_slow_link_between_brokers_and_controllers_silences_no_follower() {
     let cut = r#"at = "5s", for = "5s", action = "pause", target = "leader(orders/0)""#;
     let slow = r#"at = "2s", for = "20s", action = "slow-link", target = "link(all-brokers, all-controllers)", latency = "1ms""#;
-    let said = measured(ONE_PARTITION, cut, slow).outage_setting.expect("a setting");
+    let said = measured(ONE_PARTITION, cut, slow).outage_setting.expect("a setting").text;
     assert!(said.starts_with("clients waited for a response"), "{said}");
 }
 
@@ -200,7 +200,7 @@ fn a_slow_link_between_brokers_and_controllers_silences_no_follower() {
 fn a_moment_with_too_few_replicas_does_not_decide_a_long_outage() {
     let follower = r#"at = "5s", for = "20s", action = "crash", target = "any-follower(orders/0)""#;
     let leader = r#"at = "8s", for = "3s", action = "crash", target = "leader(orders/0)""#;
-    let said = measured(ONE_PARTITION, follower, leader).outage_setting;
+    let said = measured(ONE_PARTITION, follower, leader).outage_setting.map(|why| why.text);
     assert_eq!(said.as_deref(), Some("broker.session.timeout.ms=9000"));
 }
 
@@ -208,7 +208,7 @@ fn a_moment_with_too_few_replicas_does_not_decide_a_long_outage() {
 fn no_setting_decides_how_long_the_disk_of_a_leader_stalls() {
     let stall = r#"at = "5s", for = "20s", action = "disk-stall", target = "disk(leader(orders/0))""#;
     let measured = measured(ONE_PARTITION, stall, &format!(r#"at = "1s", for = "1ms", {IDLE_CUT}"#));
-    let said = measured.outage_setting.expect("a reason");
+    let said = measured.outage_setting.expect("a reason").text;
     assert!(said.ends_with("stalled, and it stayed the leader"), "{said}");
 }
 
@@ -216,6 +216,6 @@ fn no_setting_decides_how_long_the_disk_of_a_leader_stalls() {
 fn an_outage_that_only_the_end_of_the_load_ends_is_called_so() {
     let shrink = r#"at = "5s", action = "reassign", partition = "orders/0", replicas = [1]"#;
     let crash = r#"at = "15s", for = "2s", action = "crash", target = "broker 1""#;
-    let said = measured(ONE_PARTITION, crash, shrink).outage_setting.expect("a reason");
+    let said = measured(ONE_PARTITION, crash, shrink).outage_setting.expect("a reason").text;
     assert!(said.ends_with("never got a leader again"), "{said}");
 }

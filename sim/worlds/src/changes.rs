@@ -2,7 +2,7 @@
 
 use toml::Table;
 
-use crate::class::{Class, Durability};
+use crate::class::{Accepted, Class, Durability};
 use crate::draw::{Draw, millis, range};
 use crate::scene::{PARTITION, Scene, TOPIC};
 
@@ -47,7 +47,7 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>) {
 
 fn reassignment(draw: &mut Draw, scene: &mut Scene<'_>, brokers: u32) -> Table {
     // Kafka can complete a reassignment that removes the only eligible replicas.
-    scene.accepted.push("reassign");
+    scene.accepted.push(Accepted::Action("reassign"));
     let mut replicas: Vec<u32> = (1..=brokers).collect();
     draw.shuffle(&mut replicas);
     replicas.truncate(scene.replicas as usize);

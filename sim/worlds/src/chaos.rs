@@ -3,7 +3,7 @@
 use toml::Table;
 
 use crate::action::{self, ISOLATIONS, Kind, action, stop};
-use crate::class::{Class, Durability};
+use crate::class::{Accepted, Class, Durability};
 use crate::draw::{Draw, millis, range};
 use crate::scene::Scene;
 
@@ -144,7 +144,7 @@ pub(crate) fn of_one_disk(draw: &mut Draw, scene: &mut Scene<'_>) {
     if scene.class == Class::RareHardware {
         let disk = format!("disk({broker})");
         for kind in draw.some(25, &[RARE_AT_ONCE.as_slice(), &RARE_OF_DISKS, &RARE_OF_FILES].concat()) {
-            scene.accepted.push(kind);
+            scene.accepted.push(Accepted::Action(kind));
             actions.push(match kind {
                 _ if RARE_AT_ONCE.contains(&kind) => table! { "action" => kind, "target" => disk.as_str() },
                 _ if RARE_OF_DISKS.contains(&kind) => stop(kind, &disk, &lasts),

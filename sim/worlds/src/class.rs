@@ -2,16 +2,33 @@
 
 use crate::draw::Draw;
 
-/// What no setting of Kafka prevents: a guarantee, and how the reason for its violation begins.
-pub(crate) const NEVER_PROMISED: [(&str, &str); 5] = [
+/// A cause that may allow a violation in a world.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Accepted {
+    /// This setting, whatever its value.
+    Setting(&'static str),
+    /// This setting with this value.
+    Value(&'static str, &'static str),
+    /// The settings whose names begin so.
+    Settings(&'static str),
+    /// This action of a fault.
+    Action(&'static str),
+    /// The loss of this site.
+    SiteLoss(&'static str),
+    /// The restart of a producer.
+    ProducerRestart,
+}
+
+/// What no setting of Kafka prevents: a guarantee, and the cause of its violation.
+pub(crate) const NEVER_PROMISED: [(&str, Accepted); 5] = [
     // A request can arrive after its client has given it up.
-    ("order-per-partition", "a producer restart"),
-    ("commits-never-regress", "request.timeout.ms"),
+    ("order-per-partition", Accepted::ProducerRestart),
+    ("commits-never-regress", Accepted::Setting("request.timeout.ms")),
     // A group waits while every replica of its offsets is down.
-    ("groups-progress", "offsets.topic.replication.factor=3"),
-    ("groups-progress", "offsets.topic.replication.factor=5"),
+    ("groups-progress", Accepted::Value("offsets.topic.replication.factor", "3")),
+    ("groups-progress", Accepted::Value("offsets.topic.replication.factor", "5")),
     // A fault can hold up a member's work, or its commit, for longer than `max.poll.interval.ms`.
-    ("groups-progress", "max.poll."),
+    ("groups-progress", Accepted::Settings("max.poll.")),
 ];
 
 /// What a world promises.
@@ -137,19 +154,26 @@ impl Weakness {
         }
     }
 
-    /// How the settings begin by which a verdict names it. Idempotence requires `acks=all`.
-    pub(crate) fn settings(self) -> &'static [&'static str] {
+    /// The settings by which a verdict names it. Idempotence requires `acks=all`.
+    pub(crate) fn settings(self) -> &'static [Accepted] {
+        const IN_FLIGHT: Accepted = Accepted::Setting("max.in.flight.requests.per.connection");
         match self {
-            Weakness::NoAcks => &["acks=0", "enable.idempotence=false", "max.in.flight"],
-            Weakness::LeaderAck => &["acks=1", "enable.idempotence=false", "max.in.flight"],
-            Weakness::NoIdempotence => &["enable.idempotence=false", "max.in.flight"],
-            Weakness::OneInSync => &["min.insync.replicas=1"],
-            Weakness::UncleanElection => &["unclean.leader.election.enable=true"],
-            Weakness::NoFlush => &["flush.", "log.flush.interval."],
-            Weakness::Retention => &["retention.ms"],
-            Weakness::EarlyCommit => {
-                &["commit=before-processing", "commit=auto-async", "enable.auto.commit=true"]
+            Weakness::NoAcks => {
+                &[Accepted::Value("acks", "0"), Accepted::Value("enable.idempotence", "false"), IN_FLIGHT]
             }
+            Weakness::LeaderAck => {
+                &[Accepted::Value("acks", "1"), Accepted::Value("enable.idempotence", "false"), IN_FLIGHT]
+            }
+            Weakness::NoIdempotence => &[Accepted::Value("enable.idempotence", "false"), IN_FLIGHT],
+            Weakness::OneInSync => &[Accepted::Value("min.insync.replicas", "1")],
+            Weakness::UncleanElection => &[Accepted::Value("unclean.leader.election.enable", "true")],
+            Weakness::NoFlush => &[Accepted::Settings("flush."), Accepted::Settings("log.flush.interval.")],
+            Weakness::Retention => &[Accepted::Setting("retention.ms")],
+            Weakness::EarlyCommit => &[
+                Accepted::Value("commit", "before-processing"),
+                Accepted::Value("commit", "auto-async"),
+                Accepted::Value("enable.auto.commit", "true"),
+            ],
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use toml::{Table, Value};
 
-use crate::class::{Class, Weakness};
+use crate::class::{Accepted, Class, Weakness};
 use crate::draw::{Draw, millis, range};
 use crate::scene::{Program, RACKS, Scene, TOPIC};
 use crate::timing::Timing;
@@ -62,7 +62,7 @@ fn topic(draw: &mut Draw, scene: &mut Scene<'_>) {
     };
     if scene.is_compacted && draw.percent(40) {
         config.extend(table! { "delete.retention.ms" => 4 * unit });
-        scene.accepted.push("delete.retention.ms");
+        scene.accepted.push(Accepted::Setting("delete.retention.ms"));
     }
     let unusual = [table! { "index.interval.bytes" => 100 }, table! { "compression.type" => "lz4" }];
     config.extend(draw.each(10, &unusual).into_iter().flatten());
@@ -217,10 +217,11 @@ fn group(draw: &mut Draw, scene: &mut Scene<'_>, has_transactions: bool) {
         config.extend(table! { "group.instance.id" => "till" });
         if scene.own.is_none_or(|own| own.consumer.is_none()) {
             // Kafka fences static members after late requests, and keeps their assignments for too long.
-            scene.accepted.push("group.instance.id");
-            scene.unpromised.push(("single-owner-per-generation", "max.poll."));
+            scene.accepted.push(Accepted::Setting("group.instance.id"));
+            scene.unpromised.push(("single-owner-per-generation", Accepted::Settings("max.poll.")));
             scene.unpromised.extend(
-                ["groups-progress", "assignment-complete"].map(|it| (it, "partition.assignment.strategy")),
+                ["groups-progress", "assignment-complete"]
+                    .map(|it| (it, Accepted::Setting("partition.assignment.strategy"))),
             );
         }
     }

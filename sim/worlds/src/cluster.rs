@@ -2,7 +2,7 @@
 
 use toml::Table;
 
-use crate::class::{Class, Durability, Weakness};
+use crate::class::{Accepted, Class, Durability, Weakness};
 use crate::draw::Draw;
 use crate::scene::{RACKS, Scene};
 use crate::timing::Timing;
@@ -24,7 +24,7 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>, protocol: Option<&str
     if let Some(name) = protocol.or(drawn) {
         cluster.extend(table! { "protocol" => name });
         // Without an epoch for each transaction, a late request can count for the next one (KIP-890).
-        scene.accepted.push("transaction.version=1");
+        scene.accepted.push(Accepted::Value("transaction.version", "1"));
     }
     cluster.extend(draw.weighted(&[
         (4, Table::new()),
@@ -82,7 +82,7 @@ fn settings(draw: &mut Draw, scene: &mut Scene<'_>) -> Table {
         config.extend(
             table! { "offsets.retention.minutes" => 1, "offsets.retention.check.interval.ms" => 1000 },
         );
-        scene.accepted.push("offsets.retention.");
+        scene.accepted.push(Accepted::Settings("offsets.retention."));
     }
     config
 }

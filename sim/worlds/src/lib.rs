@@ -20,7 +20,7 @@ mod scene;
 mod story;
 mod timing;
 
-pub use class::{Class, Weakness};
+pub use class::{Accepted, Class, Weakness};
 use draw::{Draw, millis};
 pub use own::Own;
 use scene::Scene;
@@ -46,10 +46,10 @@ pub struct World {
     pub class: Class,
     /// The tables of its file.
     pub scenario: Table,
-    /// How the settings begin that may allow a violation.
-    accepted: Vec<&'static str>,
+    /// What may allow any violation.
+    accepted: Vec<Accepted>,
     /// The same for single guarantees.
-    unpromised: Vec<(&'static str, &'static str)>,
+    unpromised: Vec<(&'static str, Accepted)>,
 }
 
 impl World {
@@ -74,12 +74,10 @@ impl World {
         World { class: scene.class, scenario, accepted: scene.accepted, unpromised: scene.unpromised }
     }
 
-    /// Whether the world was drawn with this reason for a violation of a guarantee, such as `acks=1`. Any other reason is a finding.
-    #[must_use]
-    pub fn accepts(&self, guarantee: &str, setting: &str) -> bool {
-        let is_drawn = self.accepted.iter().any(|accepted| setting.starts_with(accepted));
-        is_drawn
-            || self.unpromised.iter().any(|(its, reason)| *its == guarantee && setting.starts_with(reason))
+    /// The causes for a violation of a guarantee that the world was drawn with, such as `acks=1`.
+    pub fn accepted(&self, guarantee: &str) -> impl Iterator<Item = Accepted> {
+        let own = self.unpromised.iter().filter(move |(its, _)| *its == guarantee);
+        self.accepted.iter().copied().chain(own.map(|(_, cause)| *cause))
     }
 }
 

@@ -3,7 +3,7 @@
 use toml::Table;
 
 use crate::action::stop;
-use crate::class::Class;
+use crate::class::{Accepted, Class};
 use crate::clients::{CLASSIC_APIS, OFFSET_APIS, TRANSACTION_APIS, membership, timeouts};
 use crate::draw::{Draw, millis, range};
 use crate::scene::{Program, Scene, TOPIC};
@@ -54,7 +54,7 @@ fn stream(draw: &mut Draw, scene: &mut Scene<'_>) {
         config.extend(table! { "transaction.timeout.ms" => 5000 });
         scene.cast.apis.extend(TRANSACTION_APIS);
     } else {
-        scene.accepted.push("processing.guarantee=at_least_once");
+        scene.accepted.push(Accepted::Value("processing.guarantee", "at_least_once"));
     }
     scene.add("topic", "results", table! { "partitions" => draw.between(1, 2) });
     let instances = draw.between(1, 3);
@@ -99,8 +99,8 @@ fn connector(draw: &mut Draw, scene: &mut Scene<'_>) {
         table! { "class" => "postgres-source", "database" => "store", "config" => config },
     );
     scene.unpromised.extend([
-        ("no-change-twice", "offset.flush.interval.ms"),
-        ("no-change-twice", "exactly.once.source.support"),
+        ("no-change-twice", Accepted::Setting("offset.flush.interval.ms")),
+        ("no-change-twice", Accepted::Setting("exactly.once.source.support")),
     ]);
     faults(draw, scene, "worker", &stops_of("worker(capture)", scene));
     faults(draw, scene, "database", &stops_of("database store", scene)[..2]);
@@ -141,7 +141,7 @@ fn disaster(draw: &mut Draw, scene: &mut Scene<'_>) {
     let after = table! { "after" => format!("disaster + {}", millis(draw.one(&[100, 3000]))) };
     let mut clients = scene.cast.clients.clone();
     clients.retain(|client| client.starts_with("producer") || scene.cast.groups.contains(client));
-    scene.accepted.push("the loss of site east");
+    scene.accepted.push(Accepted::SiteLoss("east"));
     scene.fault("switch", after, table! { "action" => "fail-over", "target" => clients, "to" => "west" });
 }
 

@@ -2,7 +2,7 @@
 
 use toml::{Table, Value};
 
-use crate::class::{Class, Durability, NEVER_PROMISED, Weakness};
+use crate::class::{Accepted, Class, Durability, NEVER_PROMISED, Weakness};
 use crate::draw::Draw;
 use crate::own::Own;
 use crate::timing::Timing;
@@ -54,8 +54,8 @@ pub(crate) struct Scene<'o> {
     pub(crate) is_compacted: bool,
     pub(crate) program: Option<Program>,
     pub(crate) cast: Participants,
-    pub(crate) accepted: Vec<&'static str>,
-    pub(crate) unpromised: Vec<(&'static str, &'static str)>,
+    pub(crate) accepted: Vec<Accepted>,
+    pub(crate) unpromised: Vec<(&'static str, Accepted)>,
     pub(crate) tables: Table,
 }
 

@@ -1,6 +1,8 @@
 //! One consumer group: three members share four partitions; one stands still and is replaced.
 
-use tribunal_results::artifact::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
+use tribunal_results::artifact::{
+    GroupCauses, GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand,
+};
 
 use super::{MS, S, Shape, percentiles};
 
@@ -33,6 +35,7 @@ pub(crate) fn figures(shape: &Shape) -> GroupFigures {
         standstill_ns: Some(70 * S),
         standstill_setting: Some("session.timeout.ms=45000".to_owned()),
         session: None,
+        causes: GroupCauses::default(),
         quota: None,
         result_time: Some(percentiles(70_000, 300 * MS, 12 * S)),
     }

@@ -37,12 +37,23 @@ pub(crate) fn artifact() -> RunArtifact {
     with_windows(200)
 }
 
+/// The artifact as if it were read from a file of an earlier release: its causes are those that its text names.
+pub(crate) fn with_causes(artifact: &RunArtifact) -> RunArtifact {
+    let mut older = artifact.clone();
+    older.run.causes.clear();
+    RunArtifact::from_json(&older.to_json()).expect("our own JSON")
+}
+
 /// The artifact with that many windows in each chart over time.
 pub(crate) fn with_windows(windows: u64) -> RunArtifact {
+    with_causes(&without_causes(windows))
+}
+
+fn without_causes(windows: u64) -> RunArtifact {
     let file = "leader-crash.toml";
     RunArtifact {
         format: FORMAT,
-        run: RunIdentity {
+        run: RunIdentity { causes: Vec::new(),
             id: "7f3a".to_owned(),
             engine_version: "0.1.0+a1b2c3d".to_owned(),
             network: "turmoil".to_owned(),
@@ -59,8 +70,8 @@ pub(crate) fn with_windows(windows: u64) -> RunArtifact {
             tags: ["durability", "acks", "teaching"].map(str::to_owned).to_vec(),
             source: include_str!("scenario.toml").to_owned(),
             marks: vec![
-                SourceMark { line: 39, fired: 120, what: "fault kill-leader".to_owned() },
-                SourceMark { line: 45, fired: 0, what: "fault slow-disk".to_owned() },
+                SourceMark { causes: Vec::new(), line: 39, fired: 120, what: "fault kill-leader".to_owned() },
+                SourceMark { causes: Vec::new(), line: 45, fired: 0, what: "fault slow-disk".to_owned() },
             ],
         },
         guarantees: tables::guarantees(),
@@ -140,6 +151,7 @@ fn figures(shape: &Shape) -> Figures {
             client_thread_curve: curve(samples, shape.p50_ns, 60 * MS),
         },
         longest_outage: Some(LongestOutage {
+            causes: Vec::new(),
             fault: None,
             setting: None,
             seed: 22,
@@ -161,6 +173,7 @@ fn figures(shape: &Shape) -> Figures {
         unread: [].into(),
         end_to_end: [].into(),
         longest_read_outage: Some(LongestOutage {
+            causes: Vec::new(),
             fault: None,
             setting: None,
             seed: 22,
@@ -168,7 +181,11 @@ fn figures(shape: &Shape) -> Figures {
             end_ns: 36 * S,
             who: "audit".to_owned(),
         }),
-        refusals: vec![Refusal { why: "NOT_ENOUGH_REPLICAS".to_owned(), sends: SEEDS * 43 }],
+        refusals: vec![Refusal {
+            causes: Vec::new(),
+            why: "NOT_ENOUGH_REPLICAS".to_owned(),
+            sends: SEEDS * 43,
+        }],
         groups: vec![group::figures(shape)],
         costs: Costs::default(),
     }
@@ -201,6 +218,7 @@ fn curve(samples: u64, p50_ns: u64, max_ns: u64) -> Curve {
 
 fn expectations() -> Vec<Expectation> {
     let row = |text: &str, line, on: &[&str], status, measured: Option<&str>, sentence: &str| Expectation {
+        causes: Vec::new(),
         case: None,
         cause: None,
         text: text.to_owned(),

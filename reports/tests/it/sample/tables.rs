@@ -60,6 +60,7 @@ pub(crate) fn guarantees() -> Vec<Guarantee> {
 pub(crate) fn verdicts(shape: &Shape, seeds: u64) -> Vec<GuaranteeVerdict> {
     let setting = format!("acks={}", shape.acks);
     let held = |id: &str, checked: u64, what: &str| GuaranteeVerdict {
+        causes: Vec::new(),
         guarantee: id.to_owned(),
         outcome: Outcome::Held,
         seeds_affected: 0,
@@ -126,6 +127,7 @@ pub(crate) fn verdicts(shape: &Shape, seeds: u64) -> Vec<GuaranteeVerdict> {
 
 pub(crate) fn configuration(file: &str) -> Vec<Setting> {
     let set = |scope: &str, name: &str, value: &str, default: &str, line: u32| Setting {
+        causes: Vec::new(),
         scope: scope.to_owned(),
         name: name.to_owned(),
         value: value.to_owned(),
@@ -161,6 +163,7 @@ pub(crate) fn configuration(file: &str) -> Vec<Setting> {
 
 pub(crate) fn not_tested() -> Vec<NotTested> {
     vec![NotTested {
+        causes: Vec::new(),
         what: "fault slow-disk".to_owned(),
         reason: "its trigger truncated(orders/0) > 100 was never true in 40 seeds".to_owned(),
     }]

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::Cause;
+
 /// One effective setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {
@@ -15,6 +17,9 @@ pub struct Setting {
     pub default: Option<String>,
     /// Where the value comes from: `leader-crash.toml:31`, `matrix`, `default`.
     pub origin: String,
+    /// [`Cause::SettingsFile`], if that is where.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
     /// True if somebody set it, even to its default.
     pub changed: bool,
     /// The variant it is for; absent if it is the same in all.
@@ -28,6 +33,9 @@ pub struct NotTested {
     pub what: String,
     /// Why: `broker 3 was never behind when a leader was elected`.
     pub reason: String,
+    /// The fault, if it is one; not if it is optional, and was not tested in any variant for the same reason.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
 }
 
 /// Advice about the scenario or a setting.

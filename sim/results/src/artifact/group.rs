@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{Backlog, Percentiles};
+use crate::Cause;
 
 /// What a consumer group did, over all seeds of a variant.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,12 +81,24 @@ pub struct GroupFigures {
     /// What says how long a dead member is missed: `session.timeout.ms=45000`; absent if none was, and in older files.
     #[serde(default)]
     pub session: Option<String>,
+    /// What `standstill_setting` and `session` name.
+    #[serde(default)]
+    pub causes: GroupCauses,
     /// Bytes a second that each broker gives to each member; absent without a quota, and in older files.
     #[serde(default)]
     pub quota: Option<u64>,
     /// From a record to the first reader of what the group wrote for it; absent if it writes nothing, or nobody read it.
     #[serde(default)]
     pub result_time: Option<Percentiles>,
+}
+
+/// What a consumer group waited for.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupCauses {
+    /// What [`GroupFigures::standstill_setting`] names.
+    pub standstill: Vec<Cause>,
+    /// What [`GroupFigures::session`] names.
+    pub session: Option<Cause>,
 }
 
 /// A group in the run that is shown.

@@ -15,6 +15,7 @@ mod group;
 mod load;
 mod loss;
 mod metrics;
+mod older;
 mod playback;
 mod sites;
 mod stored;
@@ -31,7 +32,7 @@ pub use exhibit::{
     BrokerLane, BrokerState, Exhibit, FaultBand, IsrStep, IsrTrack, LagTrack, LagWindow, LatencyWindow,
     Outage, OutcomeWindow, Phase, Recovery, ReplicaRole, RoleInterval, StateInterval, StoryStep,
 };
-pub use group::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
+pub use group::{GroupCauses, GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
 pub use load::{Backlog, LimitReached, Throughput};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use metrics::{MetricSeries, Metrics};
@@ -47,6 +48,8 @@ pub use verdict::{
     Advice, Affected, Campaign, CampaignRow, Expectation, ExpectationStatus, FailedRun, Guarantee,
     GuaranteeVerdict, LossSignature, Outcome,
 };
+
+use crate::Cause;
 
 /// The version of the format this crate writes, and the only one it reads.
 pub const FORMAT: u32 = 1;
@@ -93,6 +96,9 @@ pub struct RunIdentity {
     pub engine_version: String,
     /// Name of the protocol variant, `safe` unless a museum scenario turned a knob.
     pub protocol_variant: String,
+    /// The same as settings. A file without it is older than every field of this name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
     /// What carried the bytes between hosts: `turmoil` or `direct`.
     #[serde(default = "direct")]
     pub network: String,
@@ -135,6 +141,9 @@ pub struct SourceMark {
     pub fired: u64,
     /// What fired: `fault kill-leader`.
     pub what: String,
+    /// The fault, if it is one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
 }
 
 /// Why a text is no artifact.
@@ -200,12 +209,7 @@ impl RunArtifact {
 
     /// The settings that come from settings files, not from the scenario or the files that it includes.
     pub fn settings_from_files(&self) -> impl Iterator<Item = &Setting> {
-        self.configuration.iter().filter(|setting| {
-            let file = setting.origin.rsplit_once(':').filter(|(_, line)| line.parse::<u32>().is_ok());
-            file.is_some_and(|(file, _)| {
-                !file.ends_with(".toml") && file.rsplit(", ").next() != Some(&self.scenario.file)
-            })
-        })
+        self.configuration.iter().filter(|setting| setting.causes.contains(&Cause::SettingsFile))
     }
 
     /// The warnings about settings that matter and that the run does not have.
@@ -222,7 +226,11 @@ impl RunArtifact {
         if format != FORMAT {
             return Err(ArtifactError::Format(format));
         }
-        serde_json::from_str(text).map_err(ArtifactError::Json)
+        let mut artifact: Self = serde_json::from_str(text).map_err(ArtifactError::Json)?;
+        if artifact.run.causes.is_empty() {
+            older::derive_causes(&mut artifact);
+        }
+        Ok(artifact)
     }
 
     /// The artifact as one line of JSON, fields in declaration order, with a newline at the end.

@@ -86,11 +86,6 @@ pub struct SiteLoss {
     pub rto_ns: Option<u64>,
 }
 
-impl SiteLoss {
-    /// What a verdict names in place of a setting, before the name of the site.
-    pub const ALLOWS: &'static str = "the loss of site ";
-}
-
 /// What a failover costs a consumer group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

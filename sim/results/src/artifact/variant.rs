@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{Exhibit, GroupFigures, GuaranteeVerdict, Throughput};
+use crate::Cause;
 
 /// One combination of matrix values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -238,15 +239,31 @@ pub struct TransactionFigures {
 pub struct Refusal {
     /// `NOT_ENOUGH_REPLICAS (min.insync.replicas=2 of 2 replicas)`.
     pub why: String,
+    /// The error, the settings and the events that `why` names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
     /// So many, over all seeds.
     pub sends: u64,
 }
 
 impl Refusal {
-    /// Why a send has no outcome if the run ends before it has one.
-    pub const UNTIL_THE_END: &str = "no answer until the run ended";
-    /// The same if the process of its client ends.
-    pub const DIED: &str = "the client died";
+    /// Whether this is its only cause.
+    #[must_use]
+    pub fn is(&self, cause: &Cause) -> bool {
+        self.causes == std::slice::from_ref(cause)
+    }
+
+    /// Whether this setting is among its causes.
+    #[must_use]
+    pub fn has_setting(&self, name: &str) -> bool {
+        self.causes.iter().any(|cause| cause.is_setting(name))
+    }
+
+    /// Whether this error is among its causes.
+    #[must_use]
+    pub fn has_error(&self, name: &str) -> bool {
+        self.causes.iter().any(|cause| cause.is_error(name))
+    }
 }
 
 /// The seed that lost most.
@@ -276,6 +293,9 @@ pub struct LongestOutage {
     /// files.
     #[serde(default)]
     pub setting: Option<String>,
+    /// What `setting` names. For a wait of a consumer, what `who` names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
 }
 
 /// Recovery from one fault, over all seeds: from its start to the first acknowledgement after it.

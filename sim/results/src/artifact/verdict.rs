@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::Cause;
+
 /// The answer to one guarantee under one variant.
 ///
 /// The order is the order of the page: what a reader must see first comes first.
@@ -98,6 +100,9 @@ pub struct GuaranteeVerdict {
     /// The setting that allows it: `acks=1`. Only with [`Outcome::Allowed`].
     #[serde(default, with = "super::stored")]
     pub allowed_by: Option<String>,
+    /// What `allowed_by` names, or else `luck`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
     /// If it is allowed as a consequence of other harm, that harm, in the run with `first_seed`: `the loss of the committed records at
     /// offsets 3 to 81 of __consumer_offsets/1 at 4.2 s (fault outage)`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -116,6 +121,11 @@ pub struct GuaranteeVerdict {
 }
 
 impl GuaranteeVerdict {
+    /// What allows the violation; empty if nothing does.
+    pub(crate) fn allowing(&self) -> &[Cause] {
+        if self.allowed_by.is_some() { &self.causes } else { &[] }
+    }
+
     /// The seeds that have its outcome.
     #[must_use]
     pub fn with_outcome(&self) -> Affected {
@@ -150,6 +160,9 @@ pub struct Advice {
 pub struct Expectation {
     /// As the file says it: `p99(produce) < 40ms outside faults`.
     pub text: String,
+    /// [`Cause::Promise`], if the scenario does not state it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
     /// Its line in the scenario, counted from 1.
     pub line: u32,
     /// Variants it speaks of; empty means all.
@@ -166,6 +179,17 @@ pub struct Expectation {
     /// Where the time went in that run, if a latency is above its bound; absent otherwise, and in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
+}
+
+impl Expectation {
+    /// The guarantee, if it is expected only because the settings promise it.
+    #[must_use]
+    pub fn promise(&self) -> Option<&str> {
+        match self.causes.first()? {
+            Cause::Promise { name } => Some(name),
+            _ => None,
+        }
+    }
 }
 
 /// A run in which an expectation is not met.

@@ -6,9 +6,9 @@ use super::criteria::{CONSUMER_WAIT, Criterion, PRODUCE_P50, PRODUCE_P99, protoc
 use super::price::{ELIGIBLE_REPLICAS, p50, price};
 use super::ranking::Priority;
 use super::table::{Row, Table};
-use crate::artifact::{GuaranteeVerdict, Outcome, RunArtifact, Setting, Variant};
+use crate::artifact::{AxisValue, GuaranteeVerdict, Outcome, RunArtifact, Setting, Variant};
 use crate::variant::FIRST_QUESTION;
-use crate::{format, readers};
+use crate::{Cause, format, readers};
 
 /// The most variants that one sentence names.
 const NAMED_MAX: usize = 3;
@@ -19,6 +19,8 @@ const SETTINGS_MAX: usize = 2;
 pub(crate) struct Answer<'a> {
     /// `Use acks=all: it lost nothing in 40 runs.`
     pub(crate) sentence: String,
+    /// What it says to use: `acks=all`.
+    pub(crate) recommended: Option<String>,
     /// How the others did, and what the recommendation costs.
     pub(crate) details: String,
     /// The guarantees whose violations these name, with their cause.
@@ -52,11 +54,12 @@ pub(super) fn recommend<'a>(table: &Table<'a>, best: &[usize]) -> Option<Answer<
     best.sort_by_key(|one| (!wins(decisive, *one), figure(*one)));
     let first = *best.first()?;
     let mut writer = Writer { table, named: Vec::new() };
-    let sentence = writer.recommendation(decisive, &best);
+    let recommended = recommended(table, decisive, &best);
+    let sentence = writer.recommendation(decisive, &best, recommended.as_deref());
     let mut details = writer.others(decisive, first, &worse);
     details.extend(writer.costs(decisive, first));
     details.extend(risks(table, decisive, first, &worse));
-    Some(writer.answer(sentence, &details, decisive, &best))
+    Some(Answer { recommended, ..writer.answer(sentence, &details, decisive, &best) })
 }
 
 /// Names the advantage and the disadvantage of each side. `None` if no two sides have both.
@@ -84,6 +87,17 @@ pub(super) fn trade_off<'a>(table: &Table<'a>, sides: &[usize]) -> Option<Answer
     let sentence =
         format!("No variant is best: there is a trade-off between {}.", names(table, &sides, "and"));
     Some(writer.answer(sentence, &details, decisive, &sides))
+}
+
+/// What to use for the `best` choices; `None` for a load or a protocol of the simulation, which nobody can set.
+fn recommended(table: &Table<'_>, decisive: &Row<'_>, best: &[usize]) -> Option<String> {
+    (table.compares_settings && !protocols_differ(table.artifact)).then(|| match *best {
+        [only] => {
+            let behind = settings_behind(table.artifact, table.axes(only), table.variant(decisive, only));
+            format!("{}{behind}", table.name(only))
+        }
+        _ => names(table, best, "or"),
+    })
 }
 
 /// Whether a choice violated a guarantee that another kept, too rarely to be ranked by it, and is better only in lesser things.
@@ -116,21 +130,14 @@ impl<'a> Writer<'_, 'a> {
         each.join("; ")
     }
 
-    fn recommendation(&mut self, decisive: &Row<'a>, best: &[usize]) -> String {
-        let table = self.table;
+    fn recommendation(&mut self, decisive: &Row<'a>, best: &[usize], recommended: Option<&str>) -> String {
         let says = self.says(decisive, best[0]);
         let are_alike = best.iter().all(|one| self.says(decisive, *one) == says);
-        // Nobody can set a load or a protocol of the simulation.
-        let is_setting = table.compares_settings && !protocols_differ(table.artifact);
-        match best {
-            [only] if is_setting => {
-                let behind =
-                    settings_behind(table.artifact, table.name(*only), table.variant(decisive, *only));
-                format!("Use {}{behind}: it {says}.", table.name(*only))
-            }
-            _ if !is_setting => format!("{}.", self.each(decisive, best)),
-            _ if are_alike => format!("Use {}: each {says}.", names(table, best, "or")),
-            _ => format!("Use {}: {}.", names(table, best, "or"), self.each(decisive, best)),
+        match recommended {
+            None => format!("{}.", self.each(decisive, best)),
+            Some(it) if best.len() == 1 => format!("Use {it}: it {says}."),
+            Some(them) if are_alike => format!("Use {them}: each {says}."),
+            Some(them) => format!("Use {them}: {}.", self.each(decisive, best)),
         }
     }
 
@@ -219,6 +226,7 @@ impl<'a> Writer<'_, 'a> {
         };
         Answer {
             sentence,
+            recommended: None,
             details: details.iter().cloned().chain(unranked).collect::<Vec<_>>().join(" "),
             named: self.named,
             is_clean: gravest.is_none() && verdicts.all(is_safe),
@@ -235,7 +243,8 @@ fn names(table: &Table<'_>, choices: &[usize], conjunction: &str) -> String {
     if choices.len() > NAMED_MAX {
         names.push(format!("{} more", choices.len() - NAMED_MAX));
     }
-    let has_commas = names.iter().any(|name| name.contains(", "));
+    let mut axes = choices.iter().take(NAMED_MAX).map(|one| table.axes(*one));
+    let has_commas = axes.any(|axes| axes.len() > 1 || axes.iter().any(|axis| axis.value.contains(", ")));
     let last = names.pop().unwrap_or_default();
     match has_commas {
         true => format!("{}; {conjunction} {last}", names.join("; ")),
@@ -252,12 +261,12 @@ fn risks(table: &Table<'_>, decisive: &Row<'_>, best: usize, worse: &[usize]) ->
             && setting.value != "1"
     });
     let waited = worse.iter().filter(|_| decisive.criterion.is(&CONSUMER_WAIT));
-    let mut timeouts = waited.filter_map(|one| readers::wait(table.variant(decisive, *one))?.setting);
+    let causes = waited.filter_map(|one| readers::wait(table.variant(decisive, *one))?.cause);
     let is_chosen = |timeout: &&str| {
         let mut own = table.artifact.configuration.iter().filter(|row| row.variant.as_ref() == Some(label));
-        own.any(|row| timeout.split('=').next() == Some(row.name.as_str()))
+        own.any(|row| row.name == *timeout)
     };
-    let shorter = timeouts.find(is_chosen).and_then(readers::price_of_shorter);
+    let shorter = causes.filter_map(Cause::setting_name).find(is_chosen).and_then(readers::price_of_shorter);
     needs_eligible_replicas
         .then_some(ELIGIBLE_REPLICAS)
         .into_iter()
@@ -267,20 +276,21 @@ fn risks(table: &Table<'_>, decisive: &Row<'_>, best: usize, worse: &[usize]) ->
 }
 
 /// The settings behind a name that is not Kafka's: ` (group.protocol=consumer)`.
-fn settings_behind(artifact: &RunArtifact, name: &str, best: &Variant) -> String {
+fn settings_behind(artifact: &RunArtifact, axes: &[&AxisValue], best: &Variant) -> String {
     let own = artifact.configuration.iter().filter(|setting| setting.variant.as_ref() == Some(&best.label));
     let mut set: Vec<&Setting> = own.filter(|setting| setting.changed).collect();
     // What clients and topics have is the choice; the cluster's settings only make it comparable.
     if set.iter().any(|setting| setting.scope != "cluster") {
         set.retain(|setting| setting.scope != "cluster");
     }
-    let written = set.iter().map(|setting| {
+    let written = set.iter().filter_map(|setting| {
         let differs = set.iter().any(|other| other.name == setting.name && other.value != setting.value);
         let whose = if differs { format!(" for {}", setting.scope) } else { String::new() };
-        format!("{}={}{whose}", setting.name, setting.value)
+        let is_said =
+            !differs && axes.iter().any(|axis| axis.axis == setting.name && axis.value == setting.value);
+        (!is_said).then(|| format!("{}={}{whose}", setting.name, setting.value))
     });
-    let is_said = |one: &String| name.split(", ").any(|axis| axis == one);
-    let mut behind: Vec<String> = written.filter(|one| !is_said(one)).collect();
+    let mut behind: Vec<String> = written.collect();
     behind.dedup();
     if behind.len() > SETTINGS_MAX {
         behind.truncate(SETTINGS_MAX);

@@ -4,12 +4,12 @@
 //! there, the figure of the table stands for every run.
 
 use super::ranking::{Figure, Margin, Priority};
-use crate::artifact::{Costs, GuaranteeVerdict, Outcome, Percentiles, Refusal, RunArtifact, Spread, Variant};
+use crate::artifact::{Costs, GuaranteeVerdict, Outcome, Percentiles, RunArtifact, Spread, Variant};
 use crate::backlog::{gets_through, heaped_up, left_of};
 use crate::sends::{FAILED_MIN, because, failed_of, main_refusal};
 use crate::variant::{ATOMIC, FIRST_QUESTION, SKIPPED, by_retention, end_to_end, outage, was_down};
 use crate::violations::title;
-use crate::{connectors, format, readers, sites, streams};
+use crate::{Cause, connectors, format, readers, sites, streams};
 
 /// One thing that variants are compared on.
 #[derive(Clone, Copy)]
@@ -73,7 +73,7 @@ static FAILED_SENDS: Measure = Measure {
     margin: Margin { percent: 25, absolute: 0 },
     total: |variant| {
         let figures = &variant.figures;
-        let died = figures.refusals.iter().filter(|one| one.why == Refusal::DIED).map(|one| one.sends);
+        let died = figures.refusals.iter().filter(|one| one.is(&Cause::ClientDied)).map(|one| one.sends);
         let (failed, all) = failed_of(figures);
         Some(millionths(failed.saturating_sub(format::total(died)), all))
     },
@@ -148,8 +148,8 @@ static CONSUMER_BACKLOG: Measure = Measure {
     total: |variant| {
         // A consumer that stalls or skips records can end without a backlog, but has not kept up.
         let skips = [SKIPPED, SKIPPED_ALONE].into_iter().filter_map(|id| variant.verdict(id));
-        let mut causes = skips.filter_map(|verdict| verdict.allowed_by.as_deref());
-        let is_hidden = readers::stands_still(variant) || causes.any(|cause| cause.contains("retention."));
+        let mut settings = skips.flat_map(GuaranteeVerdict::allowing).filter_map(Cause::setting_name);
+        let is_hidden = readers::stands_still(variant) || settings.any(|name| name.contains("retention."));
         Some(readers::most_behind(variant)).filter(|records| *records > 0 || !is_hidden)
     },
     spread: |costs| costs.spreads.behind,
@@ -450,18 +450,19 @@ impl Criterion<'_> {
 
     /// What the run proves to be the cause, to follow [`says`](Self::says); empty if the name of the variant already says it.
     pub(super) fn cause(self, variant: &Variant) -> String {
-        let is_new = |settings: &&str| {
-            !settings.split(", ").all(|one| variant.label.split(", ").any(|axis| axis == one))
-        };
+        let is_an_axis =
+            |cause: &Cause| variant.axes.iter().any(|axis| *cause == Cause::setting(&axis.axis, &axis.value));
+        let with_new_cause =
+            |id| variant.verdict(id).filter(|verdict| !verdict.causes.iter().all(is_an_axis));
         let cause = match self {
             _ if self.total(variant).unwrap_or(0) == 0 => None,
             Criterion::Violations(id) => {
-                let settings = variant.verdict(id).and_then(|verdict| verdict.allowed_by.as_deref());
-                settings.filter(is_new).map(|settings| format!(" (allowed by {settings})"))
+                let settings = with_new_cause(id).and_then(|verdict| verdict.allowed_by.as_deref());
+                settings.map(|settings| format!(" (allowed by {settings})"))
             }
             Criterion::Promise(id) => {
-                let setting = variant.verdict(id).and_then(|verdict| verdict.luck.as_deref());
-                setting.filter(is_new).map(|setting| format!(" ({setting})"))
+                let setting = with_new_cause(id).and_then(|verdict| verdict.luck.as_deref());
+                setting.map(|setting| format!(" ({setting})"))
             }
             _ if self.is(&FAILED_SENDS) => main_refusal(&variant.figures).map(because),
             Criterion::Measure(_) => None,
@@ -482,8 +483,8 @@ pub(super) fn is_untested(artifact: &RunArtifact, variant: &Variant) -> bool {
 
 /// Whether the variants differ in a setting that allowed this violation.
 fn is_chosen(artifact: &RunArtifact, verdict: &GuaranteeVerdict) -> bool {
-    verdict.allowed_by.iter().flat_map(|settings| settings.split(", ")).any(|setting| {
-        let name = setting.split(['=', ' ']).next().unwrap_or(setting);
+    verdict.allowing().iter().any(|cause| {
+        let Some(name) = cause.setting_name() else { return false };
         // The broker's setting is the default for a topic setting with another name.
         let names = [name, if name == "log.flush.interval.messages" { "flush.messages" } else { name }];
         let mut rows =
@@ -497,14 +498,14 @@ fn is_chosen(artifact: &RunArtifact, verdict: &GuaranteeVerdict) -> bool {
         }
         let has_it = |variant: &Variant| {
             let own = variant.verdict(&verdict.guarantee);
-            own.is_some_and(|own| own.luck.iter().chain(&own.allowed_by).any(|one| one.contains(setting)))
+            own.is_some_and(|own| own.causes.contains(cause))
         };
-        setting.contains('=') && !artifact.variants.iter().all(has_it)
+        cause.value().is_some() && !artifact.variants.iter().all(has_it)
     })
 }
 
 pub(super) fn protocols_differ(artifact: &RunArtifact) -> bool {
-    artifact.run.protocol_variant.contains(", ")
+    artifact.run.causes.len() > 1
 }
 
 /// `skipped nothing in 4 runs`, or `skipped records in 2 of 4 runs, 12 in total`.

@@ -26,6 +26,8 @@ pub(super) struct Table<'a> {
 
 struct Choice<'a> {
     name: String,
+    /// Its values on the axes that are a choice.
+    axes: Vec<&'a AxisValue>,
     /// Never empty.
     variants: Vec<&'a Variant>,
 }
@@ -92,6 +94,10 @@ impl<'a> Table<'a> {
         &self.choices[choice].name
     }
 
+    pub(super) fn axes(&self, choice: usize) -> &[&'a AxisValue] {
+        &self.choices[choice].axes
+    }
+
     pub(super) fn variants(&self, choice: usize) -> &[&'a Variant] {
         &self.choices[choice].variants
     }
@@ -118,7 +124,10 @@ fn choices<'a>(artifact: &'a RunArtifact, is_choice: &dyn Fn(&AxisValue) -> bool
         let name = label(variant, true);
         match choices.iter_mut().find(|choice| choice.name == name) {
             Some(choice) => choice.variants.push(variant),
-            None => choices.push(Choice { name, variants: vec![variant] }),
+            None => {
+                let axes = variant.axes.iter().filter(|axis| is_choice(axis)).collect();
+                choices.push(Choice { name, axes, variants: vec![variant] });
+            }
         }
     }
     let conditions: Vec<Vec<String>> =

@@ -57,10 +57,10 @@ impl Plan {
 
 impl ConsumerPlan {
     /// The setting that limits how long its clients wait for a response: `request.timeout.ms=30000`.
-    pub fn request_timeout_setting(&self) -> String {
+    pub fn request_timeout_setting(&self) -> (&'static str, Duration) {
         match socket_timeout(&self.properties) {
-            Some(timeout) => format!("{SOCKET_TIMEOUT}={}", timeout.as_millis()),
-            None => format!("request.timeout.ms={}", self.config.request_timeout.as_millis()),
+            Some(timeout) => (SOCKET_TIMEOUT, timeout),
+            None => ("request.timeout.ms", self.config.request_timeout),
         }
     }
 }

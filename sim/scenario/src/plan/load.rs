@@ -162,11 +162,10 @@ pub struct ConsumerPlan {
 }
 
 impl ConsumerPlan {
-    /// Where it starts without a position, as a setting: `auto.offset.reset=latest`.
+    /// The value of its `auto.offset.reset`, as it is written.
     #[must_use]
-    pub fn offset_reset(&self) -> String {
-        let value = self.properties.get("auto.offset.reset").map_or("latest", String::as_str);
-        format!("auto.offset.reset={value}")
+    pub fn offset_reset(&self) -> &str {
+        self.properties.get("auto.offset.reset").map_or("latest", String::as_str)
     }
 
     /// Names of its hosts: one for each member, `billing-0` first, those that faults may add at the end; without a

@@ -2,7 +2,7 @@
 //!
 //! Kafka accepts them, and may then get nowhere. `tribunal check` warns of them, they allow what they hold up, and advice tries
 //! their defaults first. What a step needs is counted generously, in round trips that nine of ten messages keep to: a value that is
-//! listed may still work, one that is not listed excuses nothing. How large batches get is not known before a run: there the run has
+//! listed may still work, one that is not listed allows nothing. How large batches get is not known before a run: there the run has
 //! to show that the limit was [`Reached`].
 
 use std::time::Duration;
@@ -71,7 +71,8 @@ pub enum Stops<'a> {
 pub struct TightLimit<'a> {
     /// The name of the setting.
     pub name: &'static str,
-    pub(crate) value: u128,
+    /// Its value.
+    pub value: u128,
     pub(crate) owner: Owner,
     /// What it may hold up.
     pub stops: Stops<'a>,
@@ -83,7 +84,7 @@ pub struct TightLimit<'a> {
 
 impl TightLimit<'_> {
     /// `request.timeout.ms=50`
-    pub fn setting(&self) -> String {
+    pub(crate) fn setting(&self) -> String {
         format!("{}={}", self.name, self.value)
     }
 

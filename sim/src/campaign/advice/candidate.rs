@@ -1,15 +1,18 @@
 //! Settings that may help, and which are tried first.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tribunal_engine::config::{Scope, key};
+use tribunal_engine::error::ErrorCode;
+use tribunal_results::Cause;
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::{Change, Commit, TightLimit};
 
-use super::problem::{IDEMPOTENT, Kind, LARGER_BATCHES, Problem, SMALLER_TRANSACTIONS};
+use super::problem::{ANY_TIMESTAMP, IDEMPOTENT, Kind, LARGER_BATCHES, Problem, SMALLER_TRANSACTIONS};
 use crate::campaign::VariantResult;
+use crate::judge::measure::Refusals;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
 
@@ -17,6 +20,14 @@ use crate::judge::summary::RunSummary;
 const BUSY_MAX: u64 = 90;
 /// Larger groups take too long to try.
 const MEMBERS_MAX: u16 = 200;
+
+/// The errors for what exceeds a size.
+const TOO_LARGE: [ErrorCode; 4] = [
+    ErrorCode::MessageTooLarge,
+    ErrorCode::RecordListTooLarge,
+    ErrorCode::OffsetMetadataTooLarge,
+    ErrorCode::TelemetryTooLarge,
+];
 
 /// Makes a change of a name and a value.
 type Set = fn(&'static str, &'static str) -> Change;
@@ -41,18 +52,27 @@ pub(super) struct Candidate {
 
 impl Candidate {
     /// False if it is about a limit at which no send has failed.
-    pub(super) fn answers(&self, refusals: &BTreeMap<String, u64>) -> bool {
-        let said = |words: &[&str]| refusals.keys().any(|why| words.iter().any(|word| why.contains(word)));
+    pub(super) fn answers(&self, refusals: &Refusals) -> bool {
+        let setting = |name: &str| refusals.iter().any(|one| one.has_setting(name));
+        let error = |code: ErrorCode| refusals.iter().any(|one| one.has_error(code.name()));
         self.names().all(|name| match name {
             "max.message.bytes" | "max.request.size" => {
-                said(&["TOO_LARGE", "max.message.bytes", "max.request.size"])
+                TOO_LARGE.into_iter().any(error) || setting("max.request.size")
             }
-            "max.block.ms" | "message.timestamp.before.max.ms" => said(&[name]),
-            "batch.size" => said(&["earlier records waited"]),
-            _ if self.changes == [SMALLER_TRANSACTIONS] => said(&["transaction.timeout.ms"]),
-            "segment.bytes" => said(&["RECORD_LIST_TOO_LARGE"]),
+            "max.block.ms" | "message.timestamp.before.max.ms" => setting(name),
+            "batch.size" => refusals.iter().any(|one| one.causes.contains(&Cause::EarlierRecords)),
+            _ if self.changes == [SMALLER_TRANSACTIONS] => setting("transaction.timeout.ms"),
+            "segment.bytes" => error(ErrorCode::RecordListTooLarge),
             _ => true,
         })
+    }
+
+    /// Whether it is written as a setting with its value, unlike `4 members for billing`.
+    pub(super) fn is_setting(&self) -> bool {
+        !matches!(
+            self.changes.first(),
+            Some(Change::Replication(_) | Change::Brokers(_) | Change::Commit(_) | Change::Members { .. })
+        ) && self.changes != [ANY_TIMESTAMP]
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
@@ -235,16 +255,14 @@ pub(super) fn named(
     let verdicts = hit.iter().flat_map(|summary| {
         problem.about.iter().filter_map(|guarantee| Some(&summary.judged(*guarantee)?.verdict))
     });
-    let settings = verdicts.filter_map(|verdict| match verdict {
-        Verdict::Allowed { setting, .. } => Some(setting.as_str()),
-        _ => None,
-    });
-    let outage = result.totals.longest_outage.as_ref().and_then(|outage| outage.setting.as_deref());
-    let settings = settings.chain(outage.filter(|_| problem.kind == Kind::WritersWait));
-    let waits = hit.iter().filter_map(|summary| Some(summary.read_wait.as_ref()?.1.as_str()));
-    let settings = settings.chain(waits.filter(|_| problem.kind == Kind::ReadersWait));
-    let mut found: BTreeSet<String> =
-        settings.flat_map(|settings| settings.split(", ")).flat_map(names_in).collect();
+    let outage = result.totals.longest_outage.iter().filter(|_| problem.kind == Kind::WritersWait);
+    let waits =
+        hit.iter().flat_map(|summary| &summary.read_wait).filter(|_| problem.kind == Kind::ReadersWait);
+    let causes = verdicts
+        .flat_map(Verdict::causes)
+        .chain(outage.flat_map(|outage| &outage.causes))
+        .chain(waits.flat_map(|(_, why)| &why.causes));
+    let mut found: BTreeSet<String> = causes.filter_map(Cause::setting_name).map(str::to_owned).collect();
     // Sends and transactions that fail have no verdict that could name what is too tight.
     if problem.about.is_empty() && problem.kind == Kind::Happens {
         found.extend(plan.tight_limits().iter().map(|limit| limit.name.to_owned()));
@@ -254,11 +272,4 @@ pub(super) fn named(
         found.insert("acks".to_owned());
     }
     found
-}
-
-/// `acks=1` names a setting, and so does `flush.messages (default)`; a sentence may have one inside.
-fn names_in(setting: &str) -> Vec<String> {
-    let with_value = setting.split(' ').filter_map(|word| Some(word.split_once('=')?.0.to_owned()));
-    let found: Vec<String> = with_value.collect();
-    if found.is_empty() { setting.split(' ').take(1).map(str::to_owned).collect() } else { found }
 }

@@ -24,10 +24,10 @@ use problem::{Case, Kind, PROBLEMS, Problem};
 use runs::Runs;
 use trial::Trial;
 use tribunal_results::artifact::Advice;
+use tribunal_results::{Cause, Condition};
 use tribunal_scenario::{Guarantee, Plan, Scenario};
 
 use super::{Campaign, Runner, VariantResult};
-use crate::judge::promise::{TOO_SOON, Verdict};
 use crate::judge::summary::RunSummary;
 
 /// Seeds a change is tried on.
@@ -123,16 +123,19 @@ fn without_trial(
     result: &VariantResult,
     hit: &[&RunSummary],
 ) -> Option<String> {
-    let most = result.totals.refusals.iter().max_by_key(|(_, sends)| **sends).map(|(why, _)| why.as_str());
-    let remedy = problem.remedies.iter().find(|(why, _)| most.is_some_and(|most| most.contains(why)));
+    let most = result.totals.refusals.iter().max_by_key(|refusal| refusal.sends);
+    let remedy = problem.remedies.iter().find(|(applies, _)| most.is_some_and(applies));
     if let Some((_, remedy)) = remedy {
         return Some(format!("{}. No other setting was tried.", remedy(plan)));
     }
     let too_soon = |summary: &&RunSummary| {
         let mut verdicts = problem.about.iter().filter_map(|guarantee| summary.judged(*guarantee));
-        verdicts.any(
-            |one| matches!(&one.verdict, Verdict::Allowed { setting, .. } if setting.ends_with(TOO_SOON)),
-        )
+        verdicts.any(|one| {
+            matches!(
+                one.verdict.causes().last(),
+                Some(Cause::Action { condition: Condition::BeforeRecovery, .. })
+            )
+        })
     };
     if hit.iter().all(too_soon) {
         return Some("wait until no partition is under-replicated before you replace the next disk. No setting was tried.".to_owned());
@@ -325,6 +328,32 @@ mod tests {
             Change::Producer("linger.ms", "7000"),
         ];
         assert!(plan.with(&linger).is_some(), "delivery.timeout.ms is the sum of the two");
+    }
+
+    #[test]
+    fn a_change_is_a_setting_if_its_label_begins_with_one() {
+        for (label, changes) in PROBLEMS.iter().flat_map(|problem| problem.changes) {
+            let one =
+                candidate::Candidate { label: String::new(), changes: changes.to_vec(), is_named: false };
+            assert_eq!(
+                one.is_setting(),
+                label.split(' ').next().is_some_and(|word| word.contains('=')),
+                "{label}"
+            );
+        }
+    }
+
+    #[test]
+    fn what_is_tried_against_failed_sends_follows_from_their_causes_and_not_from_their_words() {
+        let changes = vec![Change::Producer("max.block.ms", "60000")];
+        let candidate = candidate::Candidate { label: String::new(), changes, is_named: false };
+        let is_tried = |text: &str, cause| {
+            let mut refusals = crate::judge::measure::Refusals::default();
+            refusals.count(tribunal_results::Explanation { text: text.to_owned(), causes: vec![cause] }, 1);
+            candidate.answers(&refusals)
+        };
+        assert!(is_tried("send() blocked for too long", Cause::any_value("max.block.ms")));
+        assert!(!is_tried("the client died, long before max.block.ms expired", Cause::ClientDied));
     }
 
     #[test]

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use tribunal_engine::error::ErrorCode;
+use tribunal_results::Cause;
+use tribunal_results::artifact::Refusal;
 use tribunal_scenario::plan::{Change, Commit};
 use tribunal_scenario::{Guarantee, Plan};
 
@@ -29,6 +32,9 @@ pub(crate) enum Kind {
     /// The changes follow from the work that a group has.
     Overload,
 }
+
+/// Whether sends failed for the reason that a remedy is for.
+type Applies = fn(&Refusal) -> bool;
 
 /// What helps in a scenario.
 type Remedy = fn(&Plan) -> &'static str;
@@ -59,7 +65,7 @@ pub(super) struct Problem {
     pub(super) about: &'static [Guarantee],
     pub(super) kind: Kind,
     /// Reasons of refusals that no setting of this list changes, and what helps instead.
-    pub(super) remedies: &'static [(&'static str, Remedy)],
+    pub(super) remedies: &'static [(Applies, Remedy)],
     /// What is gone when it is solved.
     pub(super) solved: &'static str,
     pub(super) is_there: fn(&Case<'_>) -> bool,
@@ -79,7 +85,7 @@ pub(super) struct Case<'a> {
 pub(super) fn violated(case: &Case<'_>, guarantees: &[Guarantee]) -> bool {
     let happened = |guarantee: &Guarantee| {
         let verdict = case.summary.judged(*guarantee).map(|judged| &judged.verdict);
-        matches!(verdict, Some(Verdict::Broken | Verdict::Allowed { .. }))
+        matches!(verdict, Some(Verdict::Broken | Verdict::Allowed(_)))
     };
     guarantees.iter().any(happened)
 }
@@ -88,10 +94,10 @@ pub(super) fn violated(case: &Case<'_>, guarantees: &[Guarantee]) -> bool {
 fn lost(case: &Case<'_>) -> bool {
     match case.summary.judged(Guarantee::NoAckedRecordLost).map(|judged| &judged.verdict) {
         Some(Verdict::Broken) => true,
-        Some(Verdict::Allowed { setting, .. }) => {
+        Some(Verdict::Allowed(by)) => {
             // No setting keeps the last records of a site that is lost.
-            !tribunal_results::are_of_retention(setting)
-                && !setting.contains(tribunal_results::artifact::SiteLoss::ALLOWS)
+            !by.causes.iter().all(Cause::is_retention)
+                && !by.causes.iter().any(|cause| matches!(cause, Cause::SiteLoss { .. }))
         }
         _ => false,
     }
@@ -103,6 +109,10 @@ fn is_too_short(case: &Case<'_>) -> bool {
         .judged(Guarantee::Recovers)
         .is_some_and(|judged| matches!(judged.verdict, Verdict::Undecided { .. }))
 }
+
+/// Records may be as old as they like.
+pub(super) const ANY_TIMESTAMP: Change =
+    Change::Topic("message.timestamp.before.max.ms", "9223372036854775807");
 
 /// What rules idempotence out goes first: the settings have to be valid after each change.
 pub(super) const IDEMPOTENT: &[Change] = &[
@@ -342,10 +352,20 @@ pub(super) const PROBLEMS: &[Problem] = &[
         about: &[],
         kind: Kind::Happens,
         remedies: &[
-            ("share transactional.id", |_| "give each client its own transactional.id"),
-            ("INVALID_PRODUCER_ID_MAPPING", against_forgotten_ids),
-            ("quota", |_| "raise the quota of these clients, or send less"),
-            ("INVALID_RECORD", |_| "give the records keys: a compacted topic rejects records without a key"),
+            (|why| why.has_setting("transactional.id"), |_| "give each client its own transactional.id"),
+            (|why| why.has_error(ErrorCode::InvalidProducerIdMapping.name()), against_forgotten_ids),
+            (
+                |why| why.has_setting("producer_byte_rate"),
+                |_| "raise the quota of these clients, or send less",
+            ),
+            (
+                |why| {
+                    [ErrorCode::InvalidRecord, ErrorCode::InvalidRecordState]
+                        .iter()
+                        .any(|code| why.has_error(code.name()))
+                },
+                |_| "give the records keys: a compacted topic rejects records without a key",
+            ),
         ],
         solved: "fewer than 1 % of sends failed",
         costs_during_faults: true,
@@ -377,10 +397,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
                 ],
             ),
             ("buffer.memory=268435456", &[Change::Producer("buffer.memory", "268435456")]),
-            (
-                "no limit in message.timestamp.before.max.ms",
-                &[Change::Topic("message.timestamp.before.max.ms", "9223372036854775807")],
-            ),
+            ("no limit in message.timestamp.before.max.ms", &[ANY_TIMESTAMP]),
             ("max.block.ms=60000", &[Change::Producer("max.block.ms", "60000")]),
             ("max.block.ms=300000", &[Change::Producer("max.block.ms", "300000")]),
             // It lets records be lost that a larger one keeps: nothing else may have helped.

@@ -105,6 +105,7 @@ impl Trial<'_> {
             return advice(Vec::new(), sentence);
         };
         let settings = self.settings(&changes);
+        let are_settings = changes.iter().all(|index| self.candidates[*index].is_setting());
         let changes: Vec<String> =
             changes.iter().map(|index| self.candidates[*index].label.clone()).collect();
         let default = if settings.iter().all(is_default) { " (Kafka's default)" } else { "" };
@@ -198,11 +199,9 @@ impl Trial<'_> {
                 format::plural(after.unread.0, "record")
             ));
         }
-        // Not every change is a setting: `4 members for billing`.
-        let is_setting = |label: &String| label.split(' ').next().is_some_and(|word| word.contains('='));
         let sentence = format!(
             "Fix {against}: {} {}{default}. {runs} {} repeated with this change, and {} ({budget}).{}{notes}",
-            if changes.iter().all(is_setting) { "set" } else { "use" },
+            if are_settings { "set" } else { "use" },
             changes.join(" and "),
             if self.seeds.len() == 1 { "was" } else { "were" },
             solved,
@@ -253,7 +252,7 @@ impl Trial<'_> {
 /// What is still missing for a promise: the change that was tried helps against the faults that ran, and no others.
 fn risks_left(changed: &Plan) -> Option<String> {
     let (settings, safe): (Vec<String>, Vec<&str>) =
-        risks(changed).into_iter().map(|risk| (risk.setting, risk.safe)).unzip();
+        risks(changed).into_iter().map(|risk| (risk.setting.to_string(), risk.safe)).unzip();
     (!safe.is_empty()).then(|| {
         format!(
             " With {}, other faults can still lose records: also set {}.",

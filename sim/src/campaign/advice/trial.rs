@@ -237,7 +237,7 @@ impl Trial<'_> {
                     .summary
                     .judged(Guarantee::Recovers)
                     .is_some_and(|judged| judged.verdict != Verdict::Held),
-                Verdict::Held | Verdict::Broken | Verdict::Allowed { .. } => false,
+                Verdict::Held | Verdict::Broken | Verdict::Allowed(_) => false,
             })
         };
         let is_gone = runs.iter().all(|run| ended(run) && !is_there(run) && !is_hidden(run));

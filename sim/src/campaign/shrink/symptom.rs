@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use tribunal_results::Cause;
 use tribunal_scenario::expect::{Claim, Seeds};
 use tribunal_scenario::{Guarantee, Plan, Scenario};
 
@@ -35,8 +36,8 @@ pub enum Kind {
     Allowed {
         /// Which guarantee.
         guarantee: Guarantee,
-        /// As in `acks=1`. No other setting may be the reason instead.
-        settings: BTreeSet<String>,
+        /// As in `acks=1`. Nothing else may be the reason instead.
+        causes: BTreeSet<Cause>,
     },
     /// A watchdog reports something.
     Slow(Watchdog),
@@ -63,9 +64,9 @@ impl Symptom {
                     kind: Kind::Broken(guarantee),
                     is_unexpected: should_hold || claims.is_empty(),
                 }),
-                Verdict::Allowed { setting, .. } => {
-                    let settings = setting.split(", ").map(str::to_owned).collect();
-                    Some(Symptom { kind: Kind::Allowed { guarantee, settings }, is_unexpected: should_hold })
+                Verdict::Allowed(by) => {
+                    let causes = by.causes.iter().cloned().collect();
+                    Some(Symptom { kind: Kind::Allowed { guarantee, causes }, is_unexpected: should_hold })
                 }
                 Verdict::Held | Verdict::Undecided { .. } | Verdict::NotTested { .. } => None,
             }
@@ -86,8 +87,8 @@ impl Symptom {
     /// Whether what another run has is this again.
     pub(super) fn is(&self, other: &Symptom) -> bool {
         match (&self.kind, &other.kind) {
-            (Kind::Allowed { guarantee, settings }, Kind::Allowed { guarantee: its, settings: reasons }) => {
-                guarantee == its && reasons.is_subset(settings)
+            (Kind::Allowed { guarantee, causes }, Kind::Allowed { guarantee: its, causes: others }) => {
+                guarantee == its && others.is_subset(causes)
             }
             (own, its) => own == its,
         }
@@ -123,9 +124,8 @@ impl fmt::Display for Symptom {
             Kind::Broken(guarantee) => {
                 write!(formatter, "{guarantee} is broken although the settings promise it")
             }
-            Kind::Allowed { guarantee, settings } => {
-                let settings: Vec<&str> = settings.iter().map(String::as_str).collect();
-                write!(formatter, "{guarantee} does not hold (allowed by {})", settings.join(", "))
+            Kind::Allowed { guarantee, causes } => {
+                write!(formatter, "{guarantee} does not hold (allowed by {})", Cause::listed(causes))
             }
             Kind::Slow(watchdog) => write!(formatter, "the watchdog {} reports something", watchdog.name()),
             Kind::False(text) => write!(formatter, "`{text}` is not met"),

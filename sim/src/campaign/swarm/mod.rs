@@ -51,10 +51,9 @@ pub fn shrink(shrinker: &Shrinker<'_>, fixed: &Fixed, number: u64, kind: &Kind) 
 
 /// The values of `cluster.protocol` that inject a bug.
 pub fn known_bugs() -> impl Iterator<Item = &'static str> {
-    let bugs = ProtocolVariant::NAMED.iter().filter(|(_, protocol, meaning)| {
-        *protocol != ProtocolVariant::SAFE && !meaning.starts_with("not a bug")
-    });
-    bugs.map(|(name, ..)| *name)
+    const NOT_BUGS: [&str; 4] =
+        ["safe", "longest-log-leads", "transactions-without-epochs", "epochs-nearly-used-up"];
+    ProtocolVariant::NAMED.iter().map(|(name, ..)| *name).filter(|name| !NOT_BUGS.contains(name))
 }
 
 /// The first of these worlds that has a finding with the bug and not without it, and that finding.

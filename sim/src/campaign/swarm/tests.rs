@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_results::Cause;
 use tribunal_scenario::action;
 
 use super::*;
@@ -42,9 +43,19 @@ fn a_weak_setting_is_accepted_only_in_the_world_that_was_drawn_with_it() {
     let worlds = (1..400).map(|number| World::draw(number, &Fixed::default()));
     let (weak, others): (Vec<World>, Vec<World>) =
         worlds.partition(|world| text_of(world).contains("acks = \"1\""));
-    let accepts = |world: &World| world.accepts("no-acked-record-lost", "acks=1");
+    let accepts = |world: &World| {
+        visit::accepts(world, tribunal_scenario::Guarantee::NoAckedRecordLost, &Cause::setting("acks", 1))
+    };
     assert!(!weak.is_empty() && weak.iter().all(accepts));
     assert!(!others.iter().any(accepts));
+}
+
+#[test]
+fn the_known_bugs_are_the_protocols_that_are_not_described_otherwise() {
+    let bugs = ProtocolVariant::NAMED.iter().filter(|(_, protocol, meaning)| {
+        *protocol != ProtocolVariant::SAFE && !meaning.starts_with("not a bug")
+    });
+    assert_eq!(known_bugs().collect::<Vec<_>>(), bugs.map(|(name, ..)| *name).collect::<Vec<_>>());
 }
 
 fn visit(world: u64, faults: u64, findings: &[Watchdog]) -> Visit {

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use tribunal_scenario::Severity;
-use tribunal_worlds::{Fixed, World};
+use tribunal_results::Cause;
+use tribunal_scenario::{Guarantee, Severity};
+use tribunal_worlds::{Accepted, Fixed, World};
 
 use crate::campaign::pool;
 use crate::campaign::shrink::{Kind, Symptom};
@@ -65,7 +66,7 @@ impl Visit {
         let (.., summary) = summary::judge(&scenario, plan, &run);
         let mut kinds: Vec<Kind> =
             Symptom::all_of(&scenario, plan, &summary).into_iter().map(|it| it.kind).collect();
-        kinds.retain(|kind| !matches!(kind, Kind::Allowed { guarantee, settings } if settings.iter().all(|it| world.accepts(guarantee.name(), it))));
+        kinds.retain(|kind| !matches!(kind, Kind::Allowed { guarantee, causes } if causes.iter().all(|it| accepts(world, *guarantee, it))));
         kinds.sort();
         let findings = kinds.into_iter().map(|kind| {
             let example = example(&summary, &kind).unwrap_or_default();
@@ -99,4 +100,17 @@ fn example(summary: &RunSummary, kind: &Kind) -> Option<String> {
         }
         Kind::Panic(_) | Kind::False(_) => None,
     }
+}
+
+/// Whether a world was drawn with this cause for a violation of a guarantee. Any other cause is a finding.
+pub(super) fn accepts(world: &World, guarantee: Guarantee, cause: &Cause) -> bool {
+    world.accepted(guarantee.name()).any(|accepted| match (accepted, cause) {
+        (Accepted::Setting(name), _) => cause.is_setting(name),
+        (Accepted::Value(name, value), _) => cause.is_setting(name) && cause.value() == Some(value),
+        (Accepted::Settings(prefix), _) => cause.setting_name().is_some_and(|name| name.starts_with(prefix)),
+        (Accepted::Action(its), Cause::Action { name, .. })
+        | (Accepted::SiteLoss(its), Cause::SiteLoss { name }) => its == name,
+        (Accepted::ProducerRestart, Cause::ProducerRestart) => true,
+        _ => false,
+    })
 }

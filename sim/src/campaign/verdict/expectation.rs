@@ -14,7 +14,7 @@
 //! expectation speaks is an expectation not met, too: Kafka's promises are expected without saying so.
 
 use tribunal_results::artifact::{Expectation as Judgement, ExpectationStatus, FailedRun, Outcome};
-use tribunal_results::format;
+use tribunal_results::{Cause, format};
 use tribunal_scenario::expect::{Claim, Expectation, Seeds};
 use tribunal_scenario::expr::Value;
 use tribunal_scenario::{Guarantee, Scenario};
@@ -107,6 +107,7 @@ fn stated_one(
     Some(Judgement {
         case: shown.and_then(|result| failed_run(worst, result, decisive.seed)),
         text: expectation.text.clone(),
+        causes: Vec::new(),
         line: u32::try_from(expectation.line).unwrap_or(u32::MAX),
         on,
         status: decisive.status,
@@ -300,6 +301,7 @@ fn unspoken(scenario: &Scenario, result: &VariantResult) -> Vec<Judgement> {
             let first = verdict.first_seed.map_or_else(String::new, |seed| format!(", first in seed {seed}"));
             Some(Judgement {
                 text: format!("holds {guarantee} (promised by the settings)"),
+                causes: vec![Cause::Promise { name: verdict.guarantee.clone() }],
                 line: 0,
                 case: failed_run(label, result, verdict.first_seed),
                 on: if label.is_empty() { Vec::new() } else { vec![label.clone()] },

@@ -13,7 +13,7 @@ mod untested;
 pub use exit::{Exit, exit};
 pub use expectation::expectations;
 use tribunal_results::artifact::{Affected, GuaranteeVerdict, Outcome};
-use tribunal_results::format;
+use tribunal_results::{Cause, format};
 use tribunal_scenario::Guarantee;
 pub use untested::{not_tested, silent_faults};
 
@@ -30,7 +30,7 @@ pub fn outcome_of(verdict: &Verdict) -> Outcome {
     match verdict {
         Verdict::Held => Outcome::Held,
         Verdict::Broken => Outcome::Broken,
-        Verdict::Allowed { .. } => Outcome::Allowed,
+        Verdict::Allowed(_) => Outcome::Allowed,
         Verdict::Undecided { .. } | Verdict::NotTested { .. } => Outcome::NotTested,
     }
 }
@@ -78,7 +78,7 @@ fn of_guarantee(guarantee: Guarantee, result: &VariantResult) -> GuaranteeVerdic
     let first = judged.iter().find(|(_, judged)| outcome_of(&judged.verdict) == outcome);
     let affected: Vec<&(u64, &Judged)> = judged
         .iter()
-        .filter(|(_, judged)| matches!(judged.verdict, Verdict::Broken | Verdict::Allowed { .. }))
+        .filter(|(_, judged)| matches!(judged.verdict, Verdict::Broken | Verdict::Allowed(_)))
         .collect();
     let broken = || affected.iter().filter(|(_, judged)| judged.verdict == Verdict::Broken);
     let broken = Affected {
@@ -87,6 +87,7 @@ fn of_guarantee(guarantee: Guarantee, result: &VariantResult) -> GuaranteeVerdic
     };
     let happened = matches!(outcome, Outcome::Broken | Outcome::Allowed);
     let checked = judged.iter().map(|(_, judged)| judged.checked).sum();
+    let causes = causes(outcome, &judged);
     GuaranteeVerdict {
         guarantee: guarantee.name().to_owned(),
         outcome,
@@ -97,13 +98,14 @@ fn of_guarantee(guarantee: Guarantee, result: &VariantResult) -> GuaranteeVerdic
         first_seed: first.filter(|_| happened).map(|(seed, _)| *seed),
         first_at_ns: first.filter(|_| happened).and_then(|(_, judged)| Some(judged.first_at?.as_nanos())),
         explanation: explanation(outcome, checked, &judged),
-        allowed_by: allowed_by(&judged).filter(|_| outcome == Outcome::Allowed),
+        allowed_by: (outcome == Outcome::Allowed).then(|| Cause::listed(&causes)),
         follows_from: first
             .filter(|_| outcome == Outcome::Allowed)
             .and_then(|(_, judged)| judged.follows_from.clone()),
         undecided,
         broken: Some(broken).filter(|broken| (1..affected.len() as u64).contains(&broken.seeds)),
-        luck: judged.iter().find_map(|(_, judged)| judged.luck.clone()).filter(|_| outcome == Outcome::Held),
+        luck: causes.first().filter(|_| outcome == Outcome::Held).map(Cause::to_string),
+        causes,
         examples: first
             .filter(|_| happened)
             .map(|(_, judged)| judged.examples.iter().take(EXAMPLES_MAX).cloned().collect())
@@ -111,16 +113,13 @@ fn of_guarantee(guarantee: Guarantee, result: &VariantResult) -> GuaranteeVerdic
     }
 }
 
-/// The settings that allowed it in some seed, each once, the first seed's first.
-fn allowed_by(judged: &[(u64, &Judged)]) -> Option<String> {
-    let mut settings: Vec<&str> = Vec::new();
-    for (_, judged) in judged {
-        let Verdict::Allowed { setting, .. } = &judged.verdict else { continue };
-        for one in setting.split(", ").filter(|one| !settings.contains(one)).collect::<Vec<&str>>() {
-            settings.push(one);
-        }
+/// What allowed it in some seed, the first seed's first; or the setting because of which it held only by luck.
+fn causes(outcome: Outcome, judged: &[(u64, &Judged)]) -> Vec<Cause> {
+    match outcome {
+        Outcome::Allowed => Cause::distinct(judged.iter().flat_map(|(_, judged)| judged.verdict.causes())),
+        Outcome::Held => judged.iter().find_map(|(_, judged)| judged.luck.clone()).into_iter().collect(),
+        Outcome::Broken | Outcome::NotTested => Vec::new(),
     }
-    (!settings.is_empty()).then(|| settings.join(", "))
 }
 
 fn explanation(outcome: Outcome, checked: u64, judged: &[(u64, &Judged)]) -> String {
@@ -130,7 +129,7 @@ fn explanation(outcome: Outcome, checked: u64, judged: &[(u64, &Judged)]) -> Str
         return "No run checked it.".to_owned();
     };
     match &first.verdict {
-        Verdict::Allowed { sentence, .. } => sentence.clone(),
+        Verdict::Allowed(by) => by.sentence.clone(),
         Verdict::Undecided { reason } | Verdict::NotTested { reason } => reason.clone(),
         Verdict::Held => {
             let tested = judged.iter().filter(|(_, judged)| judged.verdict == Verdict::Held).count() as u64;

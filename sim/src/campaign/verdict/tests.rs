@@ -2,6 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
+use tribunal_results::Cause;
 use tribunal_results::artifact::{Expectation, ExpectationStatus, Outcome};
 use tribunal_scenario::{Plan, Scenario};
 
@@ -150,7 +151,10 @@ fn seeds_in_which_a_setting_allows_it_do_not_count_as_broken() {
     for seed in campaign.variants[1].seeds.iter_mut().take(3) {
         let SeedResult::Finished(summary) = seed else { panic!("every run ends") };
         let judged = summary.judged.iter_mut().find(|judged| judged.guarantee == CHECKED).expect("judged");
-        judged.verdict = Verdict::Allowed { setting: "acks=1".to_owned(), sentence: "It may.".to_owned() };
+        judged.verdict = Verdict::Allowed(crate::checker::AllowedBy {
+            causes: vec![Cause::setting("acks", 1)],
+            sentence: "It may.".to_owned(),
+        });
     }
     let said = expectations(&scenario, &campaign).pop().expect("a broken promise").sentence;
     assert_eq!(

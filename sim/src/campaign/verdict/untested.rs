@@ -1,7 +1,9 @@
 //! What a campaign was meant to test and did not. A pass proves nothing about these.
 
+use std::collections::BTreeMap;
+
 use tribunal_results::artifact::{NotTested, Outcome};
-use tribunal_results::format;
+use tribunal_results::{Cause, format};
 use tribunal_scenario::expect::Claim;
 use tribunal_scenario::plan::Trigger;
 use tribunal_scenario::{Guarantee, Scenario};
@@ -73,9 +75,13 @@ pub fn not_tested(scenario: &Scenario, campaign: &Campaign) -> Vec<NotTested> {
         Some((.., variants)) => variants.push(variant.to_owned()),
         None => found.push((what, reason, vec![variant.to_owned()])),
     };
+    let mut faults = BTreeMap::new();
     for silent in silent_faults(scenario, campaign) {
         let optional = if silent.optional { " (optional)" } else { "" };
-        note(format!("fault {}{optional}", silent.fault), silent.reason, &silent.variant);
+        let fault = Cause::Fault { name: silent.fault };
+        let what = format!("{fault}{optional}");
+        note(what.clone(), silent.reason, &silent.variant);
+        faults.insert(what, (fault, silent.optional));
     }
     for result in &campaign.variants {
         let plan = &scenario.variants[result.variant];
@@ -118,7 +124,12 @@ pub fn not_tested(scenario: &Scenario, campaign: &Campaign) -> Vec<NotTested> {
     let all = campaign.variants.len();
     let entry = |(what, reason, variants): (String, String, Vec<String>)| {
         let about = if variants.len() == all { String::new() } else { with(&variants.join("; ")) };
-        NotTested { what: format!("{what}{about}"), reason }
+        let fault = faults.get(&what).filter(|(_, optional)| !optional || variants.len() < all);
+        NotTested {
+            what: format!("{what}{about}"),
+            reason,
+            causes: fault.map(|(fault, _)| fault.clone()).into_iter().collect(),
+        }
     };
     found.into_iter().map(entry).collect()
 }

@@ -4,7 +4,8 @@ mod allowance;
 mod comparison;
 pub mod slot_moves_on;
 
-use tribunal_capture_model::{Cause, Comparison, Kind};
+use tribunal_capture_model::{Comparison, Kind};
+use tribunal_results::Cause;
 use tribunal_scenario::plan::ConnectorPlan;
 use tribunal_scenario::{Guarantee, Plan};
 
@@ -18,7 +19,7 @@ pub struct Deviation {
     /// How.
     pub kind: Kind,
     /// What explains it.
-    pub cause: Option<Cause>,
+    pub cause: Option<tribunal_capture_model::Cause>,
 }
 
 /// The checker of a guarantee that one kind of difference violates.
@@ -93,7 +94,7 @@ impl Checker for Captured {
         allowance::of(run, violation)
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         plan.connectors.iter().find_map(|connector| allowance::unpromised(plan, connector, self.1))
     }
 

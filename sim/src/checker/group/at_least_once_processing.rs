@@ -20,6 +20,7 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::Commit;
 use tribunal_scenario::{Guarantee, Plan};
 
@@ -74,24 +75,24 @@ impl Checker for AtLeastOnceProcessing {
         super::unprocessed::allowance(run, one, Instant::START)
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         let groups = || plan.consumers.iter().filter_map(|table| Some((table, table.group.as_ref()?)));
         let commits = |when: Commit| groups().any(|(_, group)| group.commit == when);
         let compacted = |topic: &TopicName| {
             plan.topics.iter().any(|one| one.name == *topic && one.config.log.cleanup.compact)
         };
         if commits(Commit::BeforeProcessing) {
-            Some("commit=before-processing".to_owned())
+            Some(Cause::setting("commit", "before-processing"))
         } else if commits(Commit::AutoAsync) {
-            Some("commit=auto-async".to_owned())
+            Some(Cause::setting("commit", "auto-async"))
         } else if let Some((table, _)) =
             groups().find(|(table, _)| table.config.auto_offset_reset == OffsetReset::Latest)
         {
-            Some(table.offset_reset())
+            Some(Cause::setting("auto.offset.reset", table.offset_reset()))
         } else {
             // Of each key the last record: a group that is behind never sees the others.
             let compacted = groups().any(|(table, _)| table.topics.iter().any(compacted));
-            compacted.then(|| "cleanup.policy=compact".to_owned())
+            compacted.then(|| Cause::setting("cleanup.policy", "compact"))
         }
     }
 
@@ -458,7 +459,10 @@ mod tests {
         sample.finds_no_commit(other, 0, 50, 9);
         let finding = sample.finish(AtLeastOnceProcessing);
         assert_eq!((finding.checked, finding.violated()), (9, 7));
-        let excuse = sample.sample.allows(&AtLeastOnceProcessing, &finding.violations[0]);
-        assert_eq!(excuse.map(|excuse| excuse.setting).as_deref(), Some("auto.offset.reset=latest"));
+        let allowed_by = sample.sample.allows(&AtLeastOnceProcessing, &finding.violations[0]);
+        assert_eq!(
+            allowed_by.map(|allowed_by| allowed_by.listed()).as_deref(),
+            Some("auto.offset.reset=latest")
+        );
     }
 }

@@ -4,7 +4,7 @@
 //! log, over failovers.
 //!
 //! Why not stricter: an offset that has expired is gone, and what comes after it starts anew; a tool that commits for
-//! an empty group may set any offset. A log that lost records, or commits, may excuse a step back, and so may a commit
+//! an empty group may set any offset. A log that lost records, or commits, may allow a step back, and so may a commit
 //! that arrives when its member has long given it up, or a deleted position that is reset at
 //! a leader which has deleted less, or one that rot has sent ahead.
 
@@ -14,11 +14,12 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_results::Cause;
 use tribunal_scenario::Guarantee;
 use tribunal_scenario::plan::Commit as Commits;
 
 use super::super::found::Found;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{AllowedBy, Case, Checker, Finding, FinishedRun, Violation};
 use super::Stored;
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
@@ -95,7 +96,7 @@ fn violation(group: &str, before: &AcceptedCommit, commit: &AcceptedCommit) -> V
 /// Whether a lower commit is one that its member had sent before, and had sent again or given up since: the first request
 /// lay with a broker that hung, and the member went on over another connection. Kafka keeps the order of requests within
 /// a connection only. What was answered within `retry.backoff.ms` was sent once.
-fn came_late(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Option<Excuse> {
+fn came_late(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Option<AllowedBy> {
     let table = run.group(&higher.group)?.table;
     let config = &table.config;
     let mut commits = run.group(&higher.group)?.commits_sent(lower.partition.as_ref()?);
@@ -110,8 +111,8 @@ fn came_late(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Optio
     let late = commits
         .any(|(_, commit)| Some(commit.offset) == offset && commit.sent < higher.since && sent_again(commit));
     late.then(|| {
-        Excuse::new(
-            table.request_timeout_setting(),
+        AllowedBy::new(
+            Cause::millis(table.request_timeout_setting()),
             "The member had already continued on another connection when the coordinator handled this request. Kafka preserves the order of requests only within one connection.",
         )
     })
@@ -119,7 +120,7 @@ fn came_late(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Optio
 
 /// Whether a lower commit follows from `earliest`: one leader had deleted the position, and the next one, which had deleted
 /// less, was asked where the log starts. In Kafka the start of a log reaches followers with their fetches, and nobody waits for it.
-fn began_again(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Option<Excuse> {
+fn began_again(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Option<AllowedBy> {
     let table = run
         .group(&higher.group)
         .map(|group| group.table)
@@ -142,8 +143,8 @@ fn began_again(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Opt
     };
     let was_reset = group.resets_of(partition).any(|(_, reset)| explains(reset));
     was_reset.then(|| {
-        Excuse::new(
-            table.offset_reset(),
+        AllowedBy::new(
+            Cause::setting("auto.offset.reset", table.offset_reset()),
             "One leader had deleted the record at the group's position, but the next leader had not yet. The group was reset to the new leader's log start offset, which was before its position.",
         )
     })

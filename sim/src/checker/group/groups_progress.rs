@@ -24,6 +24,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_results::Cause;
 use tribunal_scenario::plan::Commit;
 use tribunal_scenario::{Guarantee, Plan};
 
@@ -93,13 +94,13 @@ impl Checker for GroupsProgress {
             Reason::Unknown => run
                 .waits_for_a_second_round(table, standstill.until)
                 .or_else(|| run.stopped_by_a_limit(Some(&table.name))),
-            reason => reason.excuse(run, table),
+            reason => reason.allowed_by(run, table),
         })
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         let mut groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
-        groups.any(|group| group.commit == Commit::Never).then(|| "commit=never".to_owned())
+        groups.any(|group| group.commit == Commit::Never).then(|| Cause::setting("commit", "never"))
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
@@ -118,7 +119,7 @@ fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag, gaps: &[Gap]
         // A fault may end a standstill, as a restart does, or give it a reason. That makes the time before it no better.
         for until in ends_of_long_calms(group, run, gap, recovery).into_iter().chain([gap.until]) {
             let Some(reason) = reason(group, run, gap.from, until) else { continue };
-            // Without a known reason each part needs an excuse of its own.
+            // Without a known reason each part needs a cause of its own.
             found.pop_if(|earlier| earlier.reason == reason && reason != Reason::Unknown);
             let waiting = if until == gap.until { gap.waiting } else { lag.at(until) };
             found.push(GroupStall {
@@ -334,8 +335,9 @@ mod tests {
         sample.life("billing-0", "a");
         let finding = sample.finish(GroupsProgress);
         assert_eq!(finding.violated(), 1);
-        let excuse = sample.sample.allows(&GroupsProgress, &finding.violations[0]).expect("it is allowed");
-        assert_eq!(excuse.setting, "auto.offset.reset=none");
+        let allowed_by =
+            sample.sample.allows(&GroupsProgress, &finding.violations[0]).expect("it is allowed");
+        assert_eq!(allowed_by.listed(), "auto.offset.reset=none");
     }
 
     #[test]
@@ -351,9 +353,9 @@ mod tests {
             "{:?}",
             finding.violations
         );
-        let excuse =
+        let allowed_by =
             sample.sample.allows(&GroupsProgress, &finding.violations[0]).expect("a setting allows it");
-        assert_eq!(excuse.setting, "max.poll.interval.ms=3000, max.poll.records=500");
+        assert_eq!(allowed_by.listed(), "max.poll.interval.ms=3000, max.poll.records=500");
     }
 
     #[test]
@@ -380,7 +382,7 @@ mod tests {
             sample.high_watermark(1_000, 0, 50);
             sample.life("billing-0", "a");
             let finding = sample.finish(GroupsProgress);
-            Some(sample.sample.allows(&GroupsProgress, finding.violations.first()?)?.setting)
+            Some(sample.sample.allows(&GroupsProgress, finding.violations.first()?)?.listed())
         };
         assert_eq!(setting(4_999).as_deref(), Some("transaction.max.timeout.ms=4999"));
         assert_eq!(setting(5_000), None);

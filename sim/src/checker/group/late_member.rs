@@ -8,17 +8,22 @@ use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_results::Cause;
 use tribunal_scenario::plan::Commit;
 
 use crate::checker::group::Group;
 use crate::checker::group::ownership::{Interval, intervals};
-use crate::checker::{Excuse, FinishedRun, Violation};
+use crate::checker::{AllowedBy, FinishedRun, Violation};
 use crate::evidence::history::Delivery;
 use crate::evidence::view::ClusterEventKind;
 
 impl FinishedRun<'_> {
-    /// Excuses that a partition has several owners: all but the newest are static members that were late.
-    pub(in crate::checker) fn owner_was_absent(&self, group: &str, violation: &Violation) -> Option<Excuse> {
+    /// What allows that a partition has several owners: all but the newest are static members that were late.
+    pub(in crate::checker) fn owner_was_absent(
+        &self,
+        group: &str,
+        violation: &Violation,
+    ) -> Option<AllowedBy> {
         let group = self.group(group)?;
         let config = group.table.config.membership.as_ref()?;
         let instance = config.group_instance_id.as_ref()?;
@@ -43,8 +48,8 @@ impl FinishedRun<'_> {
         // Who reads what it was never assigned has no epoch.
         let all_late = older.iter().all(|old| (0..new.epoch).contains(&old.epoch) && was_late(old));
         (all_late && !older.is_empty()).then(|| {
-            Excuse::new(
-                format!("group.instance.id={instance}, max.poll.interval.ms={}", interval.as_millis()),
+            AllowedBy::all(
+                vec![Cause::setting("group.instance.id", instance), Cause::setting("max.poll.interval.ms", interval.as_millis())],
                 "A static member that does not poll or rejoin within max.poll.interval.ms remains a member until its session expires, but the rebalance completes without it. It keeps processing a partition that has been assigned to another member.",
             )
         })

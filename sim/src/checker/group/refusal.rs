@@ -4,31 +4,32 @@ use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::event::Event;
 use tribunal_engine::time::Instant;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::ConsumerPlan;
 
-use crate::checker::{Excuse, FinishedRun};
+use crate::checker::{AllowedBy, FinishedRun};
 use crate::evidence::history::MemberLife;
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, GroupView};
 
 /// What allows the first refusal with this error; `None` if nothing does.
-pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCode) -> Option<Excuse> {
+pub(super) fn allowed_by(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCode) -> Option<AllowedBy> {
     let (id, member) = (&table.group.as_ref()?.id, table.config.membership.as_ref()?);
     let lives = || run.history.members.iter().filter(|life| life.group == *id);
     let end = |life: &MemberLife| life.ended.unwrap_or(run.end);
     let life = lives().filter(|life| life.refused == Some(error)).min_by_key(|life| end(life))?;
     let refusal = Refusal { run, table, view: run.view.groups.get(id)?, life, at: end(life) };
-    let always = |setting: String| {
-        Excuse::new(
+    let always = |setting: Cause| {
+        AllowedBy::new(
             setting,
             "The coordinator rejects every member because of this setting, so the group never starts consuming.",
         )
     };
     match error {
         ErrorCode::InvalidSessionTimeout => {
-            Some(always(format!("session.timeout.ms={}", member.session_timeout.as_millis())))
+            Some(always(Cause::setting("session.timeout.ms", member.session_timeout.as_millis())))
         }
         ErrorCode::UnsupportedVersion if !run.plan.cluster.config.group.consumer_protocol => {
-            Some(always("group.coordinator.rebalance.protocols=classic".to_owned()))
+            Some(always(Cause::setting("group.coordinator.rebalance.protocols", "classic")))
         }
         ErrorCode::GroupIdNotFound => refusal.group_was_deleted(),
         ErrorCode::FencedInstanceId => refusal.was_displaced(),
@@ -53,7 +54,7 @@ struct Refusal<'a, 'run> {
 }
 
 impl Refusal<'_, '_> {
-    fn group_was_deleted(&self) -> Option<Excuse> {
+    fn group_was_deleted(&self) -> Option<AllowedBy> {
         let looks = self.run.plan.cluster.config.group.offsets_retention_check_interval;
         let was_empty = self.view.empty.iter().any(|(since, _)| *since <= self.at);
         let committed = self.view.commits.iter().rfind(|commit| commit.at <= self.at);
@@ -61,8 +62,8 @@ impl Refusal<'_, '_> {
             self.view.expirations.iter().any(|expired| (commit.at..=self.at).contains(&expired.at))
         });
         (was_empty && had_no_offsets && self.at.since(Instant::START) >= looks).then(|| {
-            Excuse::new(
-                format!("offsets.retention.check.interval.ms={}", looks.as_millis()),
+            AllowedBy::new(
+                Cause::setting("offsets.retention.check.interval.ms", looks.as_millis()),
                 "A group without members or offsets is deleted. A member with group.protocol=consumer (KIP-848) that was removed from the group and comes back then stops with a fatal error (GROUP_ID_NOT_FOUND).",
             )
         })
@@ -88,14 +89,14 @@ impl Refusal<'_, '_> {
         named.collect()
     }
 
-    fn blame_its_name(&self, sentence: &str) -> Option<Excuse> {
+    fn blame_its_name(&self, sentence: &str) -> Option<AllowedBy> {
         let name = self.table.properties.get("group.instance.id")?;
-        Some(Excuse::new(format!("group.instance.id={name}"), sentence))
+        Some(AllowedBy::new(Cause::setting("group.instance.id", name), sentence))
     }
 
     /// Kafka fences a member only if the coordinator has another id under its name. If that one is older than an id
     /// that was stored, the log must have lost something: otherwise it is KAFKA-10284.
-    fn was_displaced(&self) -> Option<Excuse> {
+    fn was_displaced(&self) -> Option<AllowedBy> {
         let named = self.under_its_name();
         // Its id is the last that it owned something with, or else the first that it got.
         let owned = self.life.ownerships.last().map(|own| own.member.as_str());
@@ -117,7 +118,7 @@ impl Refusal<'_, '_> {
         )
     }
 
-    fn name_was_taken(&self) -> Option<Excuse> {
+    fn name_was_taken(&self) -> Option<AllowedBy> {
         let is_another = |member: &str| self.life.ownerships.iter().all(|own| own.member != member);
         let named = self.under_its_name();
         // A join that its coordinator could not commit appears only when the next one loads it.
@@ -149,15 +150,15 @@ impl Refusal<'_, '_> {
         loads.next().unwrap_or(true) && !self.view.had_left(member, began)
     }
 
-    fn group_was_full(&self, protocol: GroupProtocol) -> Option<Excuse> {
+    fn group_was_full(&self, protocol: GroupProtocol) -> Option<AllowedBy> {
         let limits = &self.run.plan.cluster.config.group;
         let (setting, most) = match protocol {
             GroupProtocol::Classic => ("group.max.size", limits.max_size),
             GroupProtocol::Consumer => ("group.consumer.max.size", limits.consumer_max_size),
         };
         (self.view.most_members(self.life.began, self.at) >= most).then(|| {
-            Excuse::new(
-                format!("{setting}={most}"),
+            AllowedBy::new(
+                Cause::setting(setting, most),
                 "A member stops with a fatal error when its group is full. A member that has crashed still counts toward the limit until its session expires.",
             )
         })

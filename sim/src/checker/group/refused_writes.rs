@@ -1,27 +1,29 @@
 //! Members of a group whose results the brokers refuse. Such a member ends and starts again, and each start begins a rebalance.
 
+use tribunal_engine::client::ClientError;
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::plan::ConsumerPlan;
 
 use crate::checker::group::Group;
 use crate::checker::group::groups_progress::Reason;
-use crate::checker::{Excuse, FinishedRun};
-use crate::evidence::history::{OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, SendOutcome};
+use crate::checker::{AllowedBy, FinishedRun};
+use crate::evidence::history::{ProducerInfo, SendFailure, SendOutcome};
 
 impl FinishedRun<'_> {
-    /// Excuses that a group does not come to rest: shortly before `until`, members ended because their writes were refused.
+    /// What allows that a group does not come to rest: shortly before `until`, members ended because their writes were refused.
     pub(in crate::checker) fn restarts_for_refused_writes(
         &self,
         table: &ConsumerPlan,
         until: Instant,
-    ) -> Option<Excuse> {
+    ) -> Option<AllowedBy> {
         let group = self.group_of(table)?;
         let reason = group.lives.iter().find_map(|life| {
             let failed = life.restarting_since.filter(|at| self.is_shortly_before(*at, until))?;
             let before = group.lives.iter().rfind(|one| one.name == life.name && one.began < failed)?;
             self.refused_writes(group, (before.began, failed), Some(&life.name))
         });
-        reason?.excuse(self, table)
+        reason?.allowed_by(self, table)
     }
 
     /// Whether a setting made the brokers refuse what one member, or any, wrote between the two.
@@ -45,13 +47,18 @@ impl FinishedRun<'_> {
             })
         };
         within.find_map(|(info, send)| match &send.outcome {
-            SendOutcome::Failed(why) if why.contains("INVALID_PRODUCER_ID_MAPPING") => {
-                was_idle(&info.name, send.invoked).then_some(Reason::IdExpires)
+            SendOutcome::Failed(SendFailure::OverBuffer(_)) => Some(Reason::OverBuffer),
+            SendOutcome::Failed(SendFailure::Error(ClientError::RecordTooLarge { .. })) => {
+                Some(Reason::OverRequestSize)
             }
-            SendOutcome::Failed(why) if why.contains("INVALID_RECORD") => Some(Reason::NoKey),
-            SendOutcome::Failed(why) if why.contains("MESSAGE_TOO_LARGE") => Some(Reason::TooLarge),
-            SendOutcome::Failed(why) if why.starts_with(OVER_REQUEST_SIZE) => Some(Reason::OverRequestSize),
-            SendOutcome::Failed(why) if why.starts_with(OVER_BUFFER) => Some(Reason::OverBuffer),
+            SendOutcome::Failed(why) => match why.code()? {
+                ErrorCode::InvalidProducerIdMapping => {
+                    was_idle(&info.name, send.invoked).then_some(Reason::IdExpires)
+                }
+                ErrorCode::InvalidRecord | ErrorCode::InvalidRecordState => Some(Reason::NoKey),
+                ErrorCode::MessageTooLarge => Some(Reason::TooLarge),
+                _ => None,
+            },
             _ => None,
         })
     }
@@ -87,22 +94,23 @@ mod tests {
     }
 
     #[test]
-    fn a_start_is_excused_only_by_a_write_of_that_member_that_was_refused_just_before() {
+    fn a_start_is_allowed_only_by_a_write_of_that_member_that_was_refused_just_before() {
         // `billing-0` runs from second 10 to 20, and starts again.
-        let setting = |writer: &str, error: &str, sent: u64, by_itself: bool, until: u64| {
+        let setting = |writer: &str, error: ErrorCode, sent: u64, by_itself: bool, until: u64| {
             let mut sample = with_results(writer);
             let (first, next) = (sample.life("billing-0", "a"), sample.life("billing-0", "b"));
             let run = &mut sample.sample;
             run.unknown(0);
             let send = &mut run.history.sends[0][0];
-            (send.invoked, send.outcome) = (second(sent), SendOutcome::Failed(error.into()));
+            (send.invoked, send.outcome) = (second(sent), SendOutcome::Failed(SendFailure::refused(error)));
             run.history.members[first].began = second(10);
             let life = &mut run.history.members[next];
             (life.began, life.restarting_since) = (second(21), by_itself.then(|| second(20)));
-            let excuse = run.finished().restarts_for_refused_writes(&run.plan.consumers[0], second(until));
-            excuse.map(|excuse| excuse.setting)
+            let allowed_by =
+                run.finished().restarts_for_refused_writes(&run.plan.consumers[0], second(until));
+            allowed_by.map(|allowed_by| allowed_by.listed())
         };
-        let large = "MESSAGE_TOO_LARGE";
+        let large = ErrorCode::MessageTooLarge;
         assert_eq!(setting("billing-0", large, 19, true, 25).as_deref(), Some("max.message.bytes"));
         assert_eq!(setting("billing-1", large, 19, true, 25), None, "another member wrote it");
         assert_eq!(setting("billing-0", large, 5, true, 25), None, "an earlier process wrote it");
@@ -112,9 +120,13 @@ mod tests {
             None,
             "the group has had time to come to rest"
         );
-        assert_eq!(setting("billing-0", "NOT_ENOUGH_REPLICAS", 19, true, 25), None, "no setting forbids it");
         assert_eq!(
-            setting("billing-0", "INVALID_PRODUCER_ID_MAPPING", 19, true, 25),
+            setting("billing-0", ErrorCode::NotEnoughReplicas, 19, true, 25),
+            None,
+            "no setting forbids it"
+        );
+        assert_eq!(
+            setting("billing-0", ErrorCode::InvalidProducerIdMapping, 19, true, 25),
             None,
             "it was not idle"
         );

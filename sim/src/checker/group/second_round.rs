@@ -5,42 +5,44 @@
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::ConsumerPlan;
 
 use crate::checker::group::lag::Lag;
 use crate::checker::group::{Group, Stored};
-use crate::checker::{Excuse, FinishedRun};
+use crate::checker::{AllowedBy, FinishedRun};
 use crate::evidence::view::Assigned;
 
 impl FinishedRun<'_> {
-    /// Excuses that an assignment stands which gives a partition to nobody.
+    /// What allows that an assignment stands which gives a partition to nobody.
     pub(in crate::checker) fn left_to_nobody(
         &self,
         stored: &Stored,
         partition: &TopicPartition,
-    ) -> Option<Excuse> {
+    ) -> Option<AllowedBy> {
         let group = self.group(&stored.group)?;
         never_asked_for(group, partition, stored.since)
     }
 
-    /// Excuses that a group stands still until then: records wait only in such partitions.
+    /// What allows that a group stands still until then: records wait only in such partitions.
     pub(in crate::checker) fn waits_for_a_second_round(
         &self,
         table: &ConsumerPlan,
         until: Instant,
-    ) -> Option<Excuse> {
+    ) -> Option<AllowedBy> {
         let group = self.group_of(table)?;
         // The step that ends a standstill is no part of it.
         let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
         let waiting = group.partitions.iter().filter(|name| Lag::in_partition(group, name).at(at) > 0);
-        let excuses: Option<Vec<Excuse>> = waiting.map(|name| never_asked_for(group, name, at)).collect();
-        excuses?.pop()
+        let allowed_by: Option<Vec<AllowedBy>> =
+            waiting.map(|name| never_asked_for(group, name, at)).collect();
+        allowed_by?.pop()
     }
 }
 
 /// Whether the last assignment by then holds the partition back for an owner that was replaced in that generation, or is older than
 /// the partition and was only repeated for a member that replaced another.
-fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<Excuse> {
+fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<AllowedBy> {
     let instance = group.table.config.membership.as_ref()?.group_instance_id.as_ref()?;
 
     let by_then =
@@ -55,8 +57,8 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
     let is_new = group.cluster.added_partitions.get(partition).is_some_and(|added| *added < last.at)
         && group.knows_of(partition).is_some_and(|known| first.at < known);
     if is_new && first.assignments.iter().any(|(member, _)| !names(last, member)) {
-        return Some(Excuse::new(
-            format!("group.instance.id={instance}"),
+        return Some(AllowedBy::new(
+            Cause::setting("group.instance.id", instance),
             "The group's leader is a static member, and rejoined with a new member id after partitions were added. Kafka lets it skip the assignment (KIP-814), so the new partitions stay unassigned until the group changes again.",
         ));
     }
@@ -66,8 +68,8 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
             && !names(last, &owner.member)
     });
     (group.is_cooperative() && was_replaced).then(|| {
-        Excuse::new(
-            format!("group.instance.id={instance}, partition.assignment.strategy=CooperativeStickyAssignor"),
+        AllowedBy::all(
+            vec![Cause::setting("group.instance.id", instance), Cause::setting("partition.assignment.strategy", "CooperativeStickyAssignor")],
             "A static member rejoined with a new member id between the two rounds of a cooperative rebalance. Kafka returns the stored assignment without a rebalance, so the partitions it had to revoke stay unassigned until the group changes again.",
         )
     })

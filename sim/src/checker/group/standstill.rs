@@ -2,10 +2,11 @@
 
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::time::Duration;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::ConsumerPlan;
 
 use super::refusal;
-use crate::checker::{Excuse, FinishedRun};
+use crate::checker::{AllowedBy, FinishedRun};
 
 /// Why a group stood still.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -80,101 +81,114 @@ impl Reason {
     }
 
     /// The setting that allows it; `None` if nothing does.
-    pub(in crate::checker) fn excuse(self, run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<Excuse> {
+    pub(in crate::checker) fn allowed_by(
+        self,
+        run: &FinishedRun<'_>,
+        table: &ConsumerPlan,
+    ) -> Option<AllowedBy> {
         let broker = &run.plan.cluster.config;
         match self {
-            Reason::NoCoordinator => Some(Excuse::new(
-                format!("offsets.topic.replication.factor={}", broker.group.offsets_topic_replication_factor),
+            Reason::NoCoordinator => Some(AllowedBy::new(
+                Cause::setting(
+                    "offsets.topic.replication.factor",
+                    broker.group.offsets_topic_replication_factor,
+                ),
                 "__consumer_offsets has so few replicas that all those with the group's offsets were down. Until one is back, the group has no coordinator and cannot commit.",
             )),
-            Reason::SlowPoll => Some(Excuse::new(
-                format!(
-                    "max.poll.interval.ms={}, max.poll.records={}",
-                    table.config.membership.as_ref()?.max_poll_interval.as_millis(),
-                    table.config.max_poll_records
-                ),
+            Reason::SlowPoll => Some(AllowedBy::all(
+                vec![
+                    Cause::setting(
+                        "max.poll.interval.ms",
+                        table.config.membership.as_ref()?.max_poll_interval.as_millis(),
+                    ),
+                    Cause::setting("max.poll.records", table.config.max_poll_records),
+                ],
                 "A member that takes longer than max.poll.interval.ms to process the records of one poll loses its partitions before it can commit, and the next owner starts over.",
             )),
             Reason::OpenTransaction { timeout } => {
                 let looks = broker.transaction.abort_timed_out_interval;
                 Some(if looks > timeout {
-                    Excuse::new(
-                        format!(
-                            "transaction.abort.timed.out.transaction.cleanup.interval.ms={}",
-                            looks.as_millis()
+                    AllowedBy::new(
+                        Cause::setting(
+                            "transaction.abort.timed.out.transaction.cleanup.interval.ms",
+                            looks.as_millis(),
                         ),
                         "A read_committed consumer cannot read past the first open transaction. Unless its producer completes it, that transaction stays open until the coordinator next checks for timed-out transactions.",
                     )
                 } else {
-                    Excuse::new(
-                        format!("transaction.timeout.ms={}", timeout.as_millis()),
+                    AllowedBy::new(
+                        Cause::setting("transaction.timeout.ms", timeout.as_millis()),
                         "A read_committed consumer cannot read past the first open transaction. Unless its producer completes it, that transaction stays open until it times out.",
                     )
                 })
             }
-            Reason::LongTransaction { timeout } => Some(Excuse::new(
-                format!(
-                    "transaction.timeout.ms={}, max.poll.records={}",
-                    timeout.as_millis(),
-                    table.config.max_poll_records
-                ),
+            Reason::LongTransaction { timeout } => Some(AllowedBy::all(
+                vec![
+                    Cause::setting("transaction.timeout.ms", timeout.as_millis()),
+                    Cause::setting("max.poll.records", table.config.max_poll_records),
+                ],
                 "A member writes the output records of one poll in one transaction. A transaction that is open longer than transaction.timeout.ms is aborted, and its input records are processed again.",
             )),
-            Reason::NoPosition => Some(Excuse::new(
-                "auto.offset.reset=none",
+            Reason::NoPosition => Some(AllowedBy::new(
+                Cause::setting("auto.offset.reset", "none"),
                 "A group without a committed offset has no position to start from. The application gets an error and has to set one.",
             )),
-            Reason::NoKey => Some(Excuse::new(
-                "cleanup.policy=compact",
+            Reason::NoKey => Some(AllowedBy::new(
+                Cause::setting("cleanup.policy", "compact"),
                 "The group's output topic is compacted, so the brokers reject records without a key, and the group cannot get past them.",
             )),
-            Reason::TooLarge => Some(Excuse::new(
-                "max.message.bytes",
+            Reason::TooLarge => Some(AllowedBy::new(
+                Cause::any_value("max.message.bytes"),
                 "The group's output topic does not accept records of that size, and the group cannot get past them.",
             )),
-            Reason::OverRequestSize => Some(Excuse::new(
-                format!("max.request.size={}", table.output.as_ref()?.config.max_request_size),
+            Reason::OverRequestSize => Some(AllowedBy::new(
+                Cause::setting("max.request.size", table.output.as_ref()?.config.max_request_size),
                 "The producer of the group's output does not accept records of that size, and the group cannot get past them.",
             )),
-            Reason::OverBuffer => Some(Excuse::new(
-                format!("buffer.memory={}", table.output.as_ref()?.config.buffer_memory),
+            Reason::OverBuffer => Some(AllowedBy::new(
+                Cause::setting("buffer.memory", table.output.as_ref()?.config.buffer_memory),
                 "The producer of the group's output has too little buffer memory for one record, or for one batch of batch.size, and the group cannot get past these records.",
             )),
-            Reason::NoOffsetsTopic => Some(Excuse::new(
-                format!("offsets.topic.replication.factor={}", broker.group.offsets_topic_replication_factor),
+            Reason::NoOffsetsTopic => Some(AllowedBy::new(
+                Cause::setting(
+                    "offsets.topic.replication.factor",
+                    broker.group.offsets_topic_replication_factor,
+                ),
                 "The replication factor of __consumer_offsets exceeds the number of brokers, so the topic cannot be created. No consumer group works without it.",
             )),
-            Reason::NoTransactionLog => Some(Excuse::new(
-                format!(
-                    "transaction.state.log.replication.factor={}",
-                    broker.transaction.state_log_replication_factor
+            Reason::NoTransactionLog => Some(AllowedBy::new(
+                Cause::setting(
+                    "transaction.state.log.replication.factor",
+                    broker.transaction.state_log_replication_factor,
                 ),
                 "The replication factor of __transaction_state exceeds the number of brokers, so the topic cannot be created. No transaction can begin without it.",
             )),
-            Reason::TimeoutRefused => Some(Excuse::new(
-                format!("transaction.max.timeout.ms={}", broker.transaction.max_timeout_ms),
+            Reason::TimeoutRefused => Some(AllowedBy::new(
+                Cause::setting("transaction.max.timeout.ms", broker.transaction.max_timeout_ms),
                 "A producer whose transaction.timeout.ms exceeds this limit is rejected, so no transaction begins.",
             )),
-            Reason::IdExpires => Some(Excuse::new(
-                format!("transactional.id.expiration.ms={}", broker.transaction.id_expiration.as_millis()),
+            Reason::IdExpires => Some(AllowedBy::new(
+                Cause::setting(
+                    "transactional.id.expiration.ms",
+                    broker.transaction.id_expiration.as_millis(),
+                ),
                 "The coordinator expires the transactional.id of a producer that is idle for this long. A member that restarts is idle until it has joined its group.",
             )),
-            Reason::FetchTimesOut => Some(Excuse::new(
-                format!(
-                    "fetch.max.wait.ms={}, request.timeout.ms={}",
-                    table.config.fetch_max_wait.as_millis(),
-                    table.config.request_timeout.as_millis()
-                ),
+            Reason::FetchTimesOut => Some(AllowedBy::all(
+                vec![
+                    Cause::setting("fetch.max.wait.ms", table.config.fetch_max_wait.as_millis()),
+                    Cause::setting("request.timeout.ms", table.config.request_timeout.as_millis()),
+                ],
                 "The broker delays its response until fetch.min.bytes are available, and the consumer's request times out first.",
             )),
-            Reason::SilentCoordinator => Some(Excuse::new(
-                format!(
-                    "max.poll.interval.ms={}",
-                    table.config.membership.as_ref()?.max_poll_interval.as_millis()
+            Reason::SilentCoordinator => Some(AllowedBy::new(
+                Cause::setting(
+                    "max.poll.interval.ms",
+                    table.config.membership.as_ref()?.max_poll_interval.as_millis(),
                 ),
                 "A member waits for its JoinGroup response for as long as a rebalance may take, and cannot detect that the coordinator's machine has lost power.",
             )),
-            Reason::Refused(error) => refusal::excuse(run, table, error),
+            Reason::Refused(error) => refusal::allowed_by(run, table, error),
             Reason::Unknown => None,
         }
     }

@@ -34,9 +34,9 @@ fn verdict(changes: &[(&str, &str)], left: Option<u64>, expired: u64) -> Verdict
     judge(&sample.sample.plan, &run, run.finding(guarantee).expect("every guarantee has a finding"))
 }
 
-fn allowed_by(verdict: &Verdict) -> &str {
+fn allowed_by(verdict: &Verdict) -> String {
     match verdict {
-        Verdict::Allowed { setting, .. } => setting,
+        Verdict::Allowed(by) => by.listed(),
         other => panic!("allowed, not {other:?}"),
     }
 }
@@ -62,7 +62,7 @@ fn overtaken(answered: Option<u64>) -> Verdict {
 fn offsets_of_a_group_that_was_empty_for_the_retention_may_go() {
     let verdict = verdict(&[], Some(30), 30 + RETENTION);
     assert!(
-        matches!(&verdict, Verdict::Allowed { setting, .. } if setting == "offsets.retention.minutes"),
+        matches!(&verdict, Verdict::Allowed(by) if by.listed() == "offsets.retention.minutes"),
         "{verdict:?}"
     );
 }
@@ -81,7 +81,7 @@ fn offsets_of_a_group_with_a_member_may_not_go() {
 fn a_group_of_kip_848_goes_by_the_age_of_the_commit() {
     let consumer = [("\"session.timeout.ms\" = 10000", "\"group.protocol\" = \"consumer\"")];
     let verdict = verdict(&consumer, Some(30 + RETENTION), 40 + RETENTION);
-    assert!(matches!(verdict, Verdict::Allowed { .. }), "{verdict:?}");
+    assert!(matches!(verdict, Verdict::Allowed(_)), "{verdict:?}");
 }
 
 #[test]

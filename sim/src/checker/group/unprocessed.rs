@@ -6,12 +6,13 @@
 
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::time::Instant;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::{Commit, ConsumerPlan};
 
 use super::at_least_once_processing::Unprocessed;
 use crate::checker::rule::{Reach, Subject};
 use crate::checker::trail::was_cleaned_up;
-use crate::checker::{Allowance, Excuse, FinishedRun};
+use crate::checker::{Allowance, AllowedBy, FinishedRun};
 use crate::evidence::history::{PositionReset, Send};
 
 /// What allows it. Harm counts if it came by the time that the group passed the record, or by `not_before`.
@@ -49,7 +50,7 @@ fn asked_for(
     table: &ConsumerPlan,
     one: &Unprocessed,
     jump: Option<&PositionReset>,
-) -> Option<Excuse> {
+) -> Option<AllowedBy> {
     // What a member was given and did not finish is given again, unless the position is moved over it.
     let sent = one.record.and_then(|record| run.history.send(record));
     let sent = sent.filter(|_| !one.was_given || jump.is_some());
@@ -75,21 +76,21 @@ fn asked_for(
                 "The record's key had been written again or its transaction aborted, and compaction had removed it from the replica that the group read."
             }
         };
-        return Some(Excuse::new("cleanup.policy=compact", why));
+        return Some(AllowedBy::new(Cause::setting("cleanup.policy", "compact"), why));
     }
     match table.group.as_ref()?.commit {
         Commit::BeforeProcessing if one.was_given || jump.is_none() => Some(at_most_once()),
-        Commit::AutoAsync if one.was_given => Some(Excuse::new(
-            "enable.auto.commit=true",
+        Commit::AutoAsync if one.was_given => Some(AllowedBy::new(
+            Cause::setting("enable.auto.commit", true),
             "Auto-commit commits the offsets returned by the previous poll. A record that another task has not finished processing by then is skipped if the member crashes.",
         )),
         _ => None,
     }
 }
 
-pub(in crate::checker) fn at_most_once() -> Excuse {
-    Excuse::new(
-        "commit=before-processing",
+pub(in crate::checker) fn at_most_once() -> AllowedBy {
+    AllowedBy::new(
+        Cause::setting("commit", "before-processing"),
         "Committing before processing gives at-most-once delivery: records that a member had fetched but not finished processing when it crashed are skipped.",
     )
 }
@@ -125,12 +126,12 @@ fn went_on_at_the_end(
     let from = jump.from?;
     if from < run.partition(&one.partition)?.log_start {
         let why = "Retention had deleted the record at the group's position. With auto.offset.reset=latest, the group resumes at the end of the log instead of the start.";
-        return Some(Excuse::new(table.offset_reset(), why).into());
+        return Some(AllowedBy::new(Cause::setting("auto.offset.reset", table.offset_reset()), why).into());
     }
     let gone =
         run.follows(&Subject::new(Reach::Present, jump.at).at(&one.partition, from.plus(-1)..=from))?;
     let so = "The group's position was then past the end of the log, and with auto.offset.reset=latest it skipped the records written since.";
-    Some(gone.and(&table.offset_reset(), so))
+    Some(gone.and(Cause::setting("auto.offset.reset", table.offset_reset()), so))
 }
 
 /// Whether a member may have begun at the end of the log, because nothing was committed, or is any more.
@@ -154,9 +155,12 @@ fn began_at_the_end(
                 "A group without a committed offset starts at the end of the log, so records written before its first commit can be skipped."
             }
         };
-        return Some(Excuse::new(table.offset_reset(), why).into());
+        return Some(AllowedBy::new(Cause::setting("auto.offset.reset", table.offset_reset()), why).into());
     }
     // That the offset is gone is one half of it: with earliest the group would have read the record again.
     let so = "Without a committed offset, the group resumed at the end of the log because auto.offset.reset is latest.";
-    Some(run.follows(&run.coordination_of(&one.group, jump.at)?)?.and(&table.offset_reset(), so))
+    Some(
+        run.follows(&run.coordination_of(&one.group, jump.at)?)?
+            .and(Cause::setting("auto.offset.reset", table.offset_reset()), so),
+    )
 }

@@ -4,32 +4,33 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_mirror_model::Absence;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::{ConsumerPlan, MirrorPlan};
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::Mirror;
 use crate::checker::rule::{Reach, Subject};
-use crate::checker::{Excuse, FinishedRun};
+use crate::checker::{AllowedBy, FinishedRun};
 use crate::evidence::history::Start;
 use crate::ledger::{Harm, Scope};
 
 /// What allows that acknowledged records are lost with their site.
-pub(crate) fn lost_with_site(site: &str) -> Excuse {
-    Excuse::new(
-        format!("{}{site}", tribunal_results::artifact::SiteLoss::ALLOWS),
+pub(crate) fn lost_with_site(site: &str) -> AllowedBy {
+    AllowedBy::new(
+        Cause::SiteLoss { name: site.to_owned() },
         "A mirror copies a record only after it was acknowledged, so the last ones are lost with their site.",
     )
 }
 
 /// Permitted harm to one of these logs of a site.
-fn harm_in(run: &FinishedRun<'_>, logs: &[TopicPartition]) -> Option<Excuse> {
+fn harm_in(run: &FinishedRun<'_>, logs: &[TopicPartition]) -> Option<AllowedBy> {
     let subject = logs.iter().fold(Subject::new(Reach::Clients, run.end).read_at_the_end(), Subject::within);
-    let Excuse { setting, sentence } = run.follows(&subject)?.excuse;
-    Some(Excuse::new(setting, format!("This follows from a loss in {}. {sentence}", run.plan.sites.name())))
+    let AllowedBy { causes, sentence } = run.follows(&subject)?.allowed_by;
+    Some(AllowedBy::all(causes, format!("This follows from a loss in {}. {sentence}", run.plan.sites.name())))
 }
 
 /// Harm to a partition or to its copy, or the loss of what the mirror's producer did not wait for.
-pub(super) fn of_harm(mirror: &Mirror<'_, '_>, partition: &TopicPartition) -> Option<Excuse> {
+pub(super) fn of_harm(mirror: &Mirror<'_, '_>, partition: &TopicPartition) -> Option<AllowedBy> {
     let remote = mirror.remote(partition);
     let is_its = |scope: &Scope| matches!(scope, Scope::Log(log) if *log == remote);
     let was_dropped = || {
@@ -41,13 +42,13 @@ pub(super) fn of_harm(mirror: &Mirror<'_, '_>, partition: &TopicPartition) -> Op
     };
     let unacknowledged = match mirror.plan.producer.acks {
         Acks::All => None,
-        Acks::None => Some(Excuse::new(
-            "producer.acks=0",
+        Acks::None => Some(AllowedBy::new(
+            Cause::setting("producer.acks", 0),
             "The mirror goes on without knowing whether its records were written.",
         )),
         _ => was_dropped().then(|| {
-            Excuse::new(
-                "producer.acks=1",
+            AllowedBy::new(
+                Cause::setting("producer.acks", 1),
                 "The mirror goes on before its records are replicated, so a new leader can lack them.",
             )
         }),
@@ -61,7 +62,7 @@ pub(super) fn of_absence(
     mirror: &Mirror<'_, '_>,
     partition: &TopicPartition,
     absence: Absence,
-) -> Option<Excuse> {
+) -> Option<AllowedBy> {
     let (flow, journal) = (&mirror.plan.flow, &mirror.history.journal);
     let is_new = mirror.source.view.added_partitions.contains_key(partition);
     let terms = match absence {
@@ -69,19 +70,22 @@ pub(super) fn of_absence(
             Some(retention(mirror, partition))
         }
         Absence::Behind if mirror.source.history.across.lost.is_some() => Some(lost_with_site(&flow.source)),
-        Absence::Behind if flow.fails_on_loss && !journal.reported.is_empty() => Some(Excuse::new(
-            "on.source.loss=fail",
+        Absence::Behind if flow.fails_on_loss && !journal.reported.is_empty() => Some(AllowedBy::new(
+            Cause::setting("on.source.loss", "fail"),
             "The mirror stops when the source no longer has the records that it was to copy next.",
         )),
         Absence::Behind if is_new && journal.overlooks(partition) => {
             let setting = flow.refresh_topics.map_or_else(
-                || "refresh.topics.enabled=false".to_owned(),
-                |interval| format!("refresh.topics.interval.seconds={}", interval.as_secs()),
+                || Cause::setting("refresh.topics.enabled", false),
+                |interval| Cause::setting("refresh.topics.interval.seconds", interval.as_secs()),
             );
-            Some(Excuse::new(setting, "The mirror finds a new partition only when it next looks for topics."))
+            Some(AllowedBy::new(
+                setting,
+                "The mirror finds a new partition only when it next looks for topics.",
+            ))
         }
-        _ if flow.starts_at_end => Some(Excuse::new(
-            "consumer.auto.offset.reset=latest",
+        _ if flow.starts_at_end => Some(AllowedBy::new(
+            Cause::setting("consumer.auto.offset.reset", "latest"),
             "A mirror that has stored no offset begins at the end of the source.",
         )),
         // Nothing says that it would not have caught up.
@@ -91,34 +95,34 @@ pub(super) fn of_absence(
     terms.or_else(|| of_harm(mirror, partition))
 }
 
-fn retention(mirror: &Mirror<'_, '_>, partition: &TopicPartition) -> Excuse {
+fn retention(mirror: &Mirror<'_, '_>, partition: &TopicPartition) -> AllowedBy {
     let topic = mirror.source.plan.topics.iter().find(|topic| topic.name == partition.topic);
     let own = ["retention.bytes", "retention.ms"]
         .into_iter()
-        .find_map(|name| Some(format!("{name}={}", topic?.properties.get(name)?)));
-    Excuse::new(
-        own.unwrap_or_else(|| "the retention of the source".to_owned()),
+        .find_map(|name| Some(Cause::setting(name, topic?.properties.get(name)?)));
+    AllowedBy::new(
+        own.unwrap_or_else(|| Cause::events("the retention of the source")),
         "Retention deletes records whether or not they are mirrored.",
     )
 }
 
 /// The setting with which the mirror's producer may write a record after a later one.
-fn reorders(mirror: &MirrorPlan) -> Option<String> {
+fn reorders(mirror: &MirrorPlan) -> Option<Cause> {
     let (config, given) = (&mirror.producer, &mirror.flow.worker.producer);
     let in_flight = config.max_in_flight_requests_per_connection;
     let gives_up = ["delivery.timeout.ms", "retries", "max.block.ms"].into_iter().find_map(|name| {
         let limit =
             given.get(name)?.parse::<u64>().ok().filter(|limit| *limit < i32::MAX.unsigned_abs().into())?;
-        Some(format!("producer.{name}={limit}"))
+        Some(Cause::setting(format!("producer.{name}"), limit))
     });
     (in_flight > 1 && !config.enable_idempotence)
-        .then(|| format!("producer.max.in.flight.requests.per.connection={in_flight}"))
+        .then(|| Cause::setting("producer.max.in.flight.requests.per.connection", in_flight))
         .or(gives_up)
 }
 
-pub(super) fn of_disorder(mirror: &Mirror<'_, '_>, partition: &TopicPartition) -> Option<Excuse> {
+pub(super) fn of_disorder(mirror: &Mirror<'_, '_>, partition: &TopicPartition) -> Option<AllowedBy> {
     let why = "The mirror's producer can write later records before one that it has to send again.";
-    reorders(mirror.plan).map(|setting| Excuse::new(setting, why)).or_else(|| of_harm(mirror, partition))
+    reorders(mirror.plan).map(|setting| AllowedBy::new(setting, why)).or_else(|| of_harm(mirror, partition))
 }
 
 /// A translation needs the order of the copy, the offset syncs, the checkpoints, and the group's logs.
@@ -126,7 +130,7 @@ pub(super) fn of_translation(
     mirror: &Mirror<'_, '_>,
     group: &str,
     partition: &TopicPartition,
-) -> Option<Excuse> {
+) -> Option<AllowedBy> {
     let flow = &mirror.plan.flow;
     let own = [flow.new_syncs_topic(), flow.new_checkpoints_topic()]
         .map(|topic| TopicPartition::new(&topic.name, 0));
@@ -142,32 +146,35 @@ pub(super) fn of_start(
     table: &ConsumerPlan,
     partition: &TopicPartition,
     start: Start,
-) -> Option<Excuse> {
+) -> Option<AllowedBy> {
     if !start.is_reset {
         return of_translation(mirror, &table.group.as_ref()?.id, partition);
     }
     let flow = &mirror.plan.flow;
     let unsynced = match flow.sync_groups.zip(flow.checkpoints) {
-        None => "sync.group.offsets.enabled=false".to_owned(),
-        Some((sync, emit)) => format!(
-            "emit.checkpoints.interval.seconds={}, sync.group.offsets.interval.seconds={}",
-            emit.as_secs(),
-            sync.as_secs()
-        ),
+        None => vec![Cause::setting("sync.group.offsets.enabled", false)],
+        Some((sync, emit)) => vec![
+            Cause::setting("emit.checkpoints.interval.seconds", emit.as_secs()),
+            Cause::setting("sync.group.offsets.interval.seconds", sync.as_secs()),
+        ],
     };
     let why =
         "A group without a synced offset that the other site still has begins where its reset policy says.";
-    Some(Excuse::new(format!("{}, {unsynced}", table.offset_reset()), why))
+    Some(AllowedBy::all(
+        [vec![Cause::setting("auto.offset.reset", table.offset_reset())], unsynced].concat(),
+        why,
+    ))
 }
 
 /// No offset is synced for the topic that producers write after their failover.
-pub(super) fn of_new_topic(table: &ConsumerPlan) -> Option<Excuse> {
+pub(super) fn of_new_topic(table: &ConsumerPlan) -> Option<AllowedBy> {
     let why = "The group has no offset for the topic that producers write in the other site, and skips what they wrote before it began.";
-    (table.config.auto_offset_reset == OffsetReset::Latest).then(|| Excuse::new(table.offset_reset(), why))
+    (table.config.auto_offset_reset == OffsetReset::Latest)
+        .then(|| AllowedBy::new(Cause::setting("auto.offset.reset", table.offset_reset()), why))
 }
 
 /// The setting because of which a guarantee is not promised.
-pub(super) fn unpromised(plan: &Plan, mirror: &MirrorPlan, guarantee: Guarantee) -> Option<String> {
+pub(super) fn unpromised(plan: &Plan, mirror: &MirrorPlan, guarantee: Guarantee) -> Option<Cause> {
     let target = plan.each_site().nth(mirror.to)?;
     let remote = || {
         target
@@ -176,9 +183,12 @@ pub(super) fn unpromised(plan: &Plan, mirror: &MirrorPlan, guarantee: Guarantee)
             .filter(|topic| mirror.topics.iter().any(|own| mirror.flow.remote(own) == topic.name))
     };
     let risks = [
-        (mirror.producer.acks != Acks::All, format!("producer.acks={}", mirror.producer.acks)),
-        (remote().any(|topic| topic.replication == 1), "replication.factor=1".to_owned()),
-        (remote().any(|topic| topic.config.min_insync_replicas == 1), "min.insync.replicas=1".to_owned()),
+        (mirror.producer.acks != Acks::All, Cause::setting("producer.acks", mirror.producer.acks)),
+        (remote().any(|topic| topic.replication == 1), Cause::setting("replication.factor", 1)),
+        (
+            remote().any(|topic| topic.config.min_insync_replicas == 1),
+            Cause::setting("min.insync.replicas", 1),
+        ),
     ];
     match guarantee {
         Guarantee::MirrorIsComplete => {

@@ -12,10 +12,11 @@ pub(crate) use allowance::lost_with_site;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_mirror_model::Pair;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::MirrorPlan;
 use tribunal_scenario::{Guarantee, Plan};
 
-use super::{Allowance, Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{Allowance, AllowedBy, Case, Checker, Finding, FinishedRun, Violation};
 use crate::evidence::history::MirrorHistory;
 
 /// One mirror, with the runs of both its sites.
@@ -39,7 +40,7 @@ impl Mirror<'_, '_> {
         partition: &TopicPartition,
         offset: Offset,
         text: &str,
-        allowed: Option<Excuse>,
+        allowed: Option<AllowedBy>,
     ) -> Violation {
         Violation {
             partition: Some(partition.clone()),
@@ -115,7 +116,7 @@ impl Checker for AcrossSites {
         allowed.clone().map(Allowance::from)
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         plan.sites.mirrors.iter().find_map(|mirror| allowance::unpromised(plan, mirror, self.0))
     }
 

@@ -11,21 +11,22 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
+use tribunal_results::Cause;
 
 use super::super::FinishedRun;
-use super::Excuse;
+use super::AllowedBy;
 use crate::evidence::history::{RecordId, Send};
 use crate::evidence::view::{Append, ClusterEventKind};
 
 impl FinishedRun<'_> {
-    /// Excuses that a record was not recognised, or was overtaken: after it was sent, and between two batches of its
+    /// What allows that a record was not recognised, or was overtaken: after it was sent, and between two batches of its
     /// producer `within` these offsets, the partition may have forgotten the producer.
     pub(in crate::checker) fn producer_forgotten(
         &self,
         record: RecordId,
         partition: &TopicPartition,
         within: &RangeInclusive<Offset>,
-    ) -> Option<Excuse> {
+    ) -> Option<AllowedBy> {
         self.producer_expired(record, partition, within)
             .or_else(|| self.producer_never_copied(record, partition, within))
     }
@@ -35,7 +36,7 @@ impl FinishedRun<'_> {
         record: RecordId,
         partition: &TopicPartition,
         within: &RangeInclusive<Offset>,
-    ) -> Option<Excuse> {
+    ) -> Option<AllowedBy> {
         let state = self.partition(partition).filter(|state| *within.start() < state.log_start)?;
         let sent = self.history.send(record)?.invoked;
         let places = self.places_of_its_session(record, partition, within);
@@ -46,8 +47,8 @@ impl FinishedRun<'_> {
                 .filter(|next| sent <= next.at && self.began_anew_behind(partition, *offset, next))?;
             self.retention(partition, *offset, self.history.send(*last)?)
         })?;
-        Some(Excuse::new(
-            deleted.setting,
+        Some(AllowedBy::all(
+            deleted.causes,
             "Retention had already deleted the producer's last batch when the next leader replicated the log. That leader had no state for the producer and treated a retry as a new batch. Retain records for longer than delivery.timeout.ms.",
         ))
     }
@@ -79,7 +80,7 @@ impl FinishedRun<'_> {
         record: RecordId,
         partition: &TopicPartition,
         within: &RangeInclusive<Offset>,
-    ) -> Option<Excuse> {
+    ) -> Option<AllowedBy> {
         let config = &self.plan.cluster.config;
         let expiration = config.producer_id_expiration;
         if self.end.since(Instant::START) + self.plan.tolerance.clock
@@ -110,8 +111,8 @@ impl FinishedRun<'_> {
         };
         let mut neighbours = places.iter().zip(places.keys().skip(1));
         neighbours.any(|pair| is_silence(pair) == Some(true)).then(|| {
-            Excuse::new(
-                format!("producer.id.expiration.ms={}", expiration.as_millis()),
+            AllowedBy::new(
+                Cause::setting("producer.id.expiration.ms", expiration.as_millis()),
                 "A partition expires the state of a producer whose last batch is older than producer.id.expiration.ms, and then accepts a retry as a new batch, in any order. Keep this setting well above delivery.timeout.ms.",
             )
         })

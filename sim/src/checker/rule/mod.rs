@@ -15,22 +15,34 @@ mod retention;
 mod subject;
 mod tight_limit;
 
+use serde::{Deserialize, Serialize};
 pub(super) use subject::{Harms, Reach, Subject};
+use tribunal_results::Cause;
 
 use crate::ledger::{EntryId, Permit};
 
 /// Why a violation is allowed.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Excuse {
-    /// The setting that allows it: `acks=1`.
-    pub setting: String,
-    /// Why, in a sentence.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct AllowedBy {
+    /// All that it takes together: `acks=1`.
+    pub causes: Vec<Cause>,
+    /// How they lead to it, for readers.
     pub sentence: String,
 }
 
-impl Excuse {
-    pub(super) fn new(setting: impl Into<String>, sentence: impl Into<String>) -> Excuse {
-        Excuse { setting: setting.into(), sentence: sentence.into() }
+impl AllowedBy {
+    pub(super) fn new(cause: Cause, sentence: impl Into<String>) -> AllowedBy {
+        AllowedBy::all(vec![cause], sentence)
+    }
+
+    pub(super) fn all(causes: Vec<Cause>, sentence: impl Into<String>) -> AllowedBy {
+        AllowedBy { causes, sentence: sentence.into() }
+    }
+
+    /// Its causes as a verdict names them: `replication.factor=1, flush.messages=20`.
+    #[must_use]
+    pub fn listed(&self) -> String {
+        Cause::listed(&self.causes)
     }
 }
 
@@ -38,33 +50,28 @@ impl Excuse {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Allowance {
     /// The setting, and why.
-    pub excuse: Excuse,
+    pub allowed_by: AllowedBy,
     /// The entry of the ledger that it follows from, if it is a consequence.
     pub follows_from: Option<EntryId>,
 }
 
 impl Allowance {
     /// The same if it takes a setting of the client as well.
-    pub(super) fn and(self, setting: &str, sentence: &str) -> Allowance {
-        let own = self.excuse;
-        Allowance {
-            excuse: Excuse::new(
-                format!("{}, {setting}", own.setting),
-                format!("{} {sentence}", own.sentence),
-            ),
-            ..self
-        }
+    pub(super) fn and(mut self, setting: Cause, sentence: &str) -> Allowance {
+        self.allowed_by.causes.push(setting);
+        self.allowed_by.sentence += &format!(" {sentence}");
+        self
     }
 }
 
-impl From<Excuse> for Allowance {
-    fn from(excuse: Excuse) -> Allowance {
-        Allowance { excuse, follows_from: None }
+impl From<AllowedBy> for Allowance {
+    fn from(allowed_by: AllowedBy) -> Allowance {
+        Allowance { allowed_by, follows_from: None }
     }
 }
 
 impl From<&Permit> for Allowance {
     fn from(permit: &Permit) -> Allowance {
-        Excuse::new(permit.setting(), permit.why.sentence()).into()
+        AllowedBy::all(permit.causes(), permit.why.sentence()).into()
     }
 }

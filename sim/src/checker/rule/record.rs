@@ -6,10 +6,11 @@ use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_results::Cause;
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::Writer;
 
-use super::{Allowance, Excuse, Reach, Subject};
+use super::{Allowance, AllowedBy, Reach, Subject};
 use crate::checker::FinishedRun;
 use crate::evidence::history::Send;
 use crate::ledger::{Entry, Harm, Permit, Setting};
@@ -48,7 +49,7 @@ pub(in crate::checker) fn taken(run: &FinishedRun<'_>, send: &Send) -> Option<Al
     let by_entry = run.takers(partition, offset, send).into_iter().find_map(allows);
     by_entry.or_else(|| {
         let why = "With acks=0, the producer does not wait for the broker: a record is considered sent as soon as it leaves the client.";
-        (acks == Acks::None).then(|| Excuse::new("acks=0", why).into())
+        (acks == Acks::None).then(|| AllowedBy::new(Cause::setting("acks", 0), why).into())
     })
 }
 
@@ -74,9 +75,9 @@ pub(in crate::checker) fn writers_of<'p>(plan: &'p Plan, partition: &TopicPartit
 
 /// The setting because of which nothing is promised about the place of records: a producer that sends again and is not
 /// recognised.
-pub(in crate::checker) fn repeats_unnoticed(plan: &Plan) -> Option<String> {
+pub(in crate::checker) fn repeats_unnoticed(plan: &Plan) -> Option<Cause> {
     let careless = |writer: &Writer<'_>| !writer.config.enable_idempotence && repeats(writer.config);
-    plan.writers().find(careless).map(|_| "enable.idempotence=false".to_owned())
+    plan.writers().find(careless).map(|_| Cause::setting("enable.idempotence", false))
 }
 
 pub(in crate::checker) fn repeats(config: &ProducerConfig) -> bool {

@@ -1,6 +1,6 @@
 //! What a topic's retention takes: acknowledged records that are deleted because they are old, or too many.
 //!
-//! The excuse is proved by what producers sent, not by the sizes that brokers give for their logs: the age of the record, and
+//! The cause is proved by what producers sent, not by the sizes that brokers give for their logs: the age of the record, and
 //! the bytes that were written after it, with the markers of transactions and the copies that retries leave. Whole segments are
 //! deleted, and batches may be compressed: a log may keep more than the settings ask for, never less.
 
@@ -9,9 +9,10 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_results::Cause;
 
 use super::super::FinishedRun;
-use super::Excuse;
+use super::AllowedBy;
 use super::record::repeats;
 use crate::evidence::history::Send;
 use crate::evidence::view::{ClusterEventKind, Deletion};
@@ -22,13 +23,13 @@ const RECORD_OVERHEAD_MAX: usize = 128;
 const MARKER_BYTES: u64 = 78;
 
 impl FinishedRun<'_> {
-    /// Excuses that a record is gone: it was deleted, and its topic's settings ask for it.
+    /// What allows that a record is gone: it was deleted, and its topic's settings ask for it.
     pub(in crate::checker) fn retention(
         &self,
         wanted: &TopicPartition,
         offset: Offset,
         send: &Send,
-    ) -> Option<Excuse> {
+    ) -> Option<AllowedBy> {
         let log = &self.plan.topics.iter().find(|topic| topic.name == wanted.topic)?.config.log;
         let deletion = self.deletion_of(wanted, offset, send)?;
         if !log.cleanup.delete {
@@ -38,7 +39,7 @@ impl FinishedRun<'_> {
         let age = deletion.at.since(send.invoked);
         if kept.is_some_and(|kept| age < kept && kept <= age + self.plan.tolerance.clock) {
             let sentence = "Retention compares a record's timestamp with the broker's wall clock. A wrong clock on the producer or the broker makes records expire early.";
-            return Some(Excuse::new(format!("retention.ms={}", log.retention_millis), sentence));
+            return Some(AllowedBy::new(Cause::setting("retention.ms", log.retention_millis), sentence));
         }
         if let Some(kept) = kept.filter(|kept| age >= *kept) {
             let was_old = log.timestamp_type == TimestampType::CreateTime
@@ -51,12 +52,12 @@ impl FinishedRun<'_> {
                     "Records older than retention.ms are deleted whether or not they have been consumed."
                 }
             };
-            return Some(Excuse::new(format!("retention.ms={}", log.retention_millis), sentence));
+            return Some(AllowedBy::new(Cause::setting("retention.ms", log.retention_millis), sentence));
         }
         let limit = u64::try_from(log.retention_bytes).ok()?;
         self.leaves_bytes(wanted, deletion, limit).then(|| {
-            Excuse::new(
-                format!("retention.bytes={}", log.retention_bytes),
+            AllowedBy::new(
+                Cause::setting("retention.bytes", log.retention_bytes),
                 "Records older than the newest retention.bytes of a partition are deleted whether or not they have been consumed.",
             )
         })
@@ -159,18 +160,18 @@ mod tests {
         let delete = Event::LogStart { partition, log_start: Offset(5) };
         sample.event(1, delete.clone());
         let record = sample.acked(producer, 0);
-        let excuse = |sample: &Sample| {
+        let allowed_by = |sample: &Sample| {
             let run = sample.outcome();
             let send = run.history.send(record).expect("it was sent");
             let finished = run.finished(&sample.plan);
-            finished.retention(&sample.partition, Offset(0), send).map(|excuse| excuse.setting)
+            finished.retention(&sample.partition, Offset(0), send).map(|allowed_by| allowed_by.listed())
         };
-        assert_eq!(excuse(&sample), None);
+        assert_eq!(allowed_by(&sample), None);
         for _ in 0..20 {
             sample.tick();
         }
         sample.event(1, delete);
-        assert_eq!(excuse(&sample).as_deref(), Some("retention.ms=10"));
+        assert_eq!(allowed_by(&sample).as_deref(), Some("retention.ms=10"));
     }
 
     #[test]
@@ -194,8 +195,8 @@ mod tests {
         assert_eq!(send.record, record);
         send.completed = Some(sample.tick());
         let send = send.clone();
-        let excuse = run.finished(&sample.plan).retention(&sample.partition, Offset(0), &send);
-        assert_eq!(excuse.map(|excuse| excuse.setting).as_deref(), Some("retention.ms=10"));
+        let allowed_by = run.finished(&sample.plan).retention(&sample.partition, Offset(0), &send);
+        assert_eq!(allowed_by.map(|allowed_by| allowed_by.listed()).as_deref(), Some("retention.ms=10"));
     }
 
     #[test]
@@ -224,7 +225,7 @@ mod tests {
 
     #[test]
     fn a_deletion_takes_what_was_compacted_away_before_its_replica_copied_the_log() {
-        let excuse = |compacted_before: i64, high_watermark: i64, copied: &[i64]| {
+        let allowed_by = |compacted_before: i64, high_watermark: i64, copied: &[i64]| {
             let mut sample = Sample::new();
             sample.plan.topics[0].config.log.retention_millis = 1;
             let partition = sample.partition.clone();
@@ -243,10 +244,10 @@ mod tests {
             let run = sample.outcome();
             run.finished(&sample.plan).retention(&partition, Offset(1), &run.history.sends[0][0]).is_some()
         };
-        assert!(excuse(3, 3, &[0, 2]));
-        assert!(!excuse(1, 3, &[0, 2]), "replication has left it out");
-        assert!(!excuse(3, 1, &[0, 2]), "it was never committed");
-        assert!(!excuse(3, 3, &[]), "an empty log has only begun behind it");
+        assert!(allowed_by(3, 3, &[0, 2]));
+        assert!(!allowed_by(1, 3, &[0, 2]), "replication has left it out");
+        assert!(!allowed_by(3, 1, &[0, 2]), "it was never committed");
+        assert!(!allowed_by(3, 3, &[]), "an empty log has only begun behind it");
     }
 
     #[test]
@@ -301,15 +302,15 @@ mod tests {
             let run = sample.finished();
             for offset in offsets {
                 let send = &run.history.sends[0][usize::from(offset)];
-                let excuse = run.retention(&partition, Offset(offset.into()), send);
-                assert_eq!(excuse.is_some(), offset == 0, "only the first deletion left 1000 bytes");
+                let allowed_by = run.retention(&partition, Offset(offset.into()), send);
+                assert_eq!(allowed_by.is_some(), offset == 0, "only the first deletion left 1000 bytes");
             }
         }
     }
 
-    fn setting(verdict: &Verdict) -> &str {
+    fn setting(verdict: &Verdict) -> String {
         match verdict {
-            Verdict::Allowed { setting, .. } => setting,
+            Verdict::Allowed(by) => by.listed(),
             other => panic!("{other:?}"),
         }
     }

@@ -9,7 +9,7 @@ use tribunal_engine::time::Instant;
 use tribunal_scenario::plan::Client;
 
 use super::needs::Needs;
-use super::{Allowance, Excuse};
+use super::{Allowance, AllowedBy};
 use crate::checker::FinishedRun;
 use crate::ledger::{Entry, Harm, Lack, Scope, Why};
 
@@ -232,7 +232,7 @@ impl<'a> FinishedRun<'a> {
 
     /// The same if no terms apply.
     pub(in crate::checker) fn follows(&self, subject: &Subject<'_>) -> Option<Allowance> {
-        self.judge(subject, || None::<Excuse>)
+        self.judge(subject, || None::<AllowedBy>)
     }
 
     /// The nearest permitted entry in reach. None if one without a permit is in reach: that may as well be the cause.

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_results::Cause;
 use tribunal_scenario::plan::{Reached, Stops, TightLimit};
 
-use super::Excuse;
+use super::AllowedBy;
 use crate::checker::FinishedRun;
 use crate::evidence::history::Send;
 
 impl FinishedRun<'_> {
-    /// Excuses that the cluster gets nowhere, or the clients of a table.
-    pub(in crate::checker) fn stopped_by_a_limit(&self, table: Option<&str>) -> Option<Excuse> {
+    /// What allows that the cluster gets nowhere, or the clients of a table.
+    pub(in crate::checker) fn stopped_by_a_limit(&self, table: Option<&str>) -> Option<AllowedBy> {
         self.stopped_by(table, |_| true)
     }
 
@@ -19,17 +20,18 @@ impl FinishedRun<'_> {
         &self,
         table: Option<&str>,
         counts: impl Fn(&TightLimit<'_>) -> bool,
-    ) -> Option<Excuse> {
+    ) -> Option<AllowedBy> {
         let stops = |limit: &TightLimit<'_>| match limit.stops {
             Stops::Cluster => limit.reached == Reached::Always,
             Stops::Table(name) => table == Some(name) && self.has_reached(name, limit.reached),
         };
         // The run does not show which of several it was.
         let limits = self.plan.tight_limits().into_iter().filter(|limit| counts(limit) && stops(limit));
-        let limits: BTreeMap<String, String> = limits.map(|limit| (limit.setting(), limit.why)).collect();
-        let (settings, reasons): (Vec<String>, Vec<String>) = limits.into_iter().unzip();
+        let limits: BTreeMap<Cause, String> =
+            limits.map(|limit| (Cause::setting(limit.name, limit.value), limit.why)).collect();
+        let (settings, reasons): (Vec<Cause>, Vec<String>) = limits.into_iter().unzip();
         let sentence = format!("This is too small: {}.", reasons.join("; "));
-        (!settings.is_empty()).then(|| Excuse::new(settings.join(", "), sentence))
+        (!settings.is_empty()).then(|| AllowedBy::all(settings, sentence))
     }
 
     fn has_reached(&self, table: &str, reached: Reached) -> bool {
@@ -75,9 +77,9 @@ mod tests {
         let round_trip = sample.plan.cluster.network.latency.at(0.9) * 2;
         // The answer waits for the other controllers, too.
         let answered = round_trip * 3 + linger + Duration::from_millis(10);
-        for (timeout, is_excused) in [(round_trip + linger, true), (answered, false)] {
+        for (timeout, is_allowed) in [(round_trip + linger, true), (answered, false)] {
             sample.plan.cluster.config.controller_quorum_request_timeout = timeout;
-            assert_eq!(sample.finished().stopped_by_a_limit(None).is_some(), is_excused);
+            assert_eq!(sample.finished().stopped_by_a_limit(None).is_some(), is_allowed);
         }
     }
 
@@ -99,7 +101,8 @@ mod tests {
         let mut sample = Sample::new();
         sample.plan.producers[0].config.request_timeout = Duration::from_millis(1);
         let name = sample.plan.producers[0].name.clone();
-        let setting = |table| sample.finished().stopped_by_a_limit(table).map(|excuse| excuse.setting);
+        let setting =
+            |table| sample.finished().stopped_by_a_limit(table).map(|allowed_by| allowed_by.listed());
         assert_eq!(setting(Some(&name)).as_deref(), Some("request.timeout.ms=1"));
         assert_eq!((setting(Some("another")), setting(None)), (None, None));
     }

@@ -2,15 +2,18 @@
 
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::message::Acks;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::StreamPlan;
-use tribunal_stream_model::{Cause, Kind};
+use tribunal_stream_model::{Cause as DeviationCause, Kind};
 
 use super::Deviation;
 use crate::checker::rule::{Reach, Subject};
-use crate::checker::{Allowance, Case, Excuse, FinishedRun, Violation, no_duplicates};
+use crate::checker::{Allowance, AllowedBy, Case, FinishedRun, Violation, no_duplicates};
 use crate::ledger::{Harm, Scope};
 
-pub(super) const AT_LEAST_ONCE: &str = "processing.guarantee=at_least_once";
+pub(super) fn at_least_once() -> Cause {
+    Cause::setting("processing.guarantee", "at_least_once")
+}
 
 pub(super) fn of(run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
     let Case::Stream(deviation) = &violation.case else { return None };
@@ -22,20 +25,20 @@ pub(super) fn of(run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowan
 }
 
 /// The setting of the application that promises less.
-fn asked_for(run: &FinishedRun<'_>, stream: &StreamPlan, deviation: &Deviation) -> Option<Excuse> {
+fn asked_for(run: &FinishedRun<'_>, stream: &StreamPlan, deviation: &Deviation) -> Option<AllowedBy> {
     let at_least_once = deviation.cause.filter(|_| !stream.config.is_exactly_once()).map(|cause| {
         let why = match cause {
-            Cause::Replay => {
+            DeviationCause::Replay => {
                 "With at-least-once processing, the input since the last commit is processed again after a failure or a rebalance: results repeat, and aggregates can count a record twice."
             }
-            Cause::NewerState => {
+            DeviationCause::NewerState => {
                 "With at-least-once processing, a changelog can be ahead of the committed offsets. Input that is processed again then meets newer state, and can have other results."
             }
-            Cause::Zombie => {
+            DeviationCause::Zombie => {
                 "With at-least-once processing, nothing fences the producer of an instance that has lost its task, so it can overwrite newer state in the changelog."
             }
         };
-        Excuse::new(AT_LEAST_ONCE, why)
+        AllowedBy::new(at_least_once(), why)
     });
     let retried = || {
         (deviation.kind != Kind::Lost && !stream.producer.enable_idempotence)
@@ -45,26 +48,26 @@ fn asked_for(run: &FinishedRun<'_>, stream: &StreamPlan, deviation: &Deviation) 
 }
 
 /// Records that its producer did not wait for may be gone.
-fn unacknowledged(run: &FinishedRun<'_>, stream: &StreamPlan) -> Option<Excuse> {
+fn unacknowledged(run: &FinishedRun<'_>, stream: &StreamPlan) -> Option<AllowedBy> {
     let is_own =
         |scope: &Scope| matches!(scope, Scope::Log(log) if stream.outputs().any(|topic| *topic == log.topic));
     let was_dropped =
         || run.ledger.entries().any(|entry| matches!(entry.harm, Harm::Dropped(_)) && is_own(&entry.scope));
     match stream.producer.acks {
         Acks::All => None,
-        Acks::None => Some(Excuse::new("acks=0", "The application commits its offsets without knowing whether its records were written.")),
-        _ => was_dropped().then(|| Excuse::new("acks=1", "The application commits its offsets before its records are replicated, so a new leader can lack them.")),
+        Acks::None => Some(AllowedBy::new(Cause::setting("acks", 0), "The application commits its offsets without knowing whether its records were written.")),
+        _ => was_dropped().then(|| AllowedBy::new(Cause::setting("acks", 1), "The application commits its offsets before its records are replicated, so a new leader can lack them.")),
     }
 }
 
 /// A task without a committed offset begins at the end of its input.
-fn skipped(run: &FinishedRun<'_>, stream: &StreamPlan) -> Option<Excuse> {
+fn skipped(run: &FinishedRun<'_>, stream: &StreamPlan) -> Option<AllowedBy> {
     let history = run.history.streams.get(&stream.name)?;
     let has_skipped = stream.consumer.auto_offset_reset != OffsetReset::Earliest
         && history.journal.has_skipped(history.read.as_ref()?);
     let value = stream.config.consumer.get("auto.offset.reset").filter(|_| has_skipped)?;
-    Some(Excuse::new(
-        format!("auto.offset.reset={value}"),
+    Some(AllowedBy::new(
+        Cause::setting("auto.offset.reset", value),
         "A task without a committed offset skips the input that was written before it started.",
     ))
 }

@@ -11,9 +11,10 @@ pub mod state_equals_changelog;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::StreamPlan;
 use tribunal_scenario::{Guarantee, Plan};
-use tribunal_stream_model::{Cause, Difference, Kind};
+use tribunal_stream_model::{Difference, Kind};
 
 use super::{Allowance, Case, Checker, Finding, FinishedRun, Violation};
 use crate::evidence::view::{ClusterEvent, ClusterView};
@@ -26,7 +27,7 @@ pub struct Deviation {
     /// How.
     pub kind: Kind,
     /// What explains it without transactions.
-    pub cause: Option<Cause>,
+    pub cause: Option<tribunal_stream_model::Cause>,
 }
 
 fn violation(stream: &StreamPlan, difference: &Difference) -> Violation {
@@ -60,8 +61,8 @@ fn finding(run: &FinishedRun<'_>, guarantee: Guarantee, kinds: &[Kind]) -> Findi
 }
 
 /// `processing.guarantee=at_least_once`, if one of these applications has it.
-fn without_transactions<'p>(mut streams: impl Iterator<Item = &'p StreamPlan>) -> Option<String> {
-    streams.any(|stream| !stream.config.is_exactly_once()).then(|| allowance::AT_LEAST_ONCE.to_owned())
+fn without_transactions<'p>(mut streams: impl Iterator<Item = &'p StreamPlan>) -> Option<Cause> {
+    streams.any(|stream| !stream.config.is_exactly_once()).then(allowance::at_least_once)
 }
 
 /// A checker of consumer groups, which also counts these kinds of differences in the results of streams.
@@ -95,7 +96,7 @@ impl<C: Checker> Checker for WithStreams<C> {
         }
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         self.0.unpromised(plan).or_else(|| {
             without_transactions(plan.streams.iter()).filter(|_| self.1.contains(&Kind::Repeated))
         })

@@ -2,6 +2,7 @@
 //!
 //! Source: KIP-328. That a closed window has a result at all is part of `results-equal-model`.
 
+use tribunal_results::Cause;
 use tribunal_scenario::plan::StreamPlan;
 use tribunal_scenario::{Guarantee, Plan};
 
@@ -35,7 +36,7 @@ impl Checker for OneFinalResult {
         super::allowance::of(run, violation)
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         super::without_transactions(plan.streams.iter().filter(|stream| stream.has_final_results()))
     }
 

@@ -5,6 +5,7 @@
 //! Why not stricter: nothing is promised about the order in which tasks write to one partition, or in which a task takes the
 //! records of several inputs. The model is given the order that the run had.
 
+use tribunal_results::Cause;
 use tribunal_scenario::{Guarantee, Plan};
 use tribunal_stream_model::Kind;
 
@@ -27,7 +28,7 @@ impl Checker for ResultsEqualModel {
         super::allowance::of(run, violation)
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         super::without_transactions(plan.streams.iter())
     }
 

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::{Commit, ConsumerPlan};
 use tribunal_scenario::{Guarantee, Plan};
 
@@ -128,7 +129,7 @@ impl Checker for ExactlyOnceProcessing {
         super::miscounted::allowance(run, one)
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         let tables = || plan.consumers.iter().filter(|table| table.output.is_some());
         let careless = tables()
             .filter_map(|table| table.group.as_ref())
@@ -140,9 +141,11 @@ impl Checker for ExactlyOnceProcessing {
         };
         let reads_aborted =
             |table: &ConsumerPlan| !table.config.read_committed && table.topics.iter().any(may_abort);
-        let by_commit = careless.and_then(|group| named(group.commit)).map(|name| format!("commit={name}"));
-        by_commit
-            .or_else(|| tables().any(reads_aborted).then(|| "isolation.level=read_uncommitted".to_owned()))
+        let by_commit =
+            careless.and_then(|group| named(group.commit)).map(|name| Cause::setting("commit", name));
+        by_commit.or_else(|| {
+            tables().any(reads_aborted).then(|| Cause::setting("isolation.level", "read_uncommitted"))
+        })
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
@@ -323,8 +326,8 @@ mod tests {
             },
         );
         let finding = sample.finish(ExactlyOnceProcessing);
-        let excuse = sample.sample.allows(&ExactlyOnceProcessing, finding.violations.first()?);
-        excuse.map(|excuse| excuse.setting)
+        let allowed_by = sample.sample.allows(&ExactlyOnceProcessing, finding.violations.first()?);
+        allowed_by.map(|allowed_by| allowed_by.listed())
     }
 
     #[test]
@@ -362,7 +365,9 @@ mod tests {
                 Some("audit".to_owned());
             sample.loses(100, &TopicPartition::new("__transaction_state", 0), is_permitted);
             let finding = sample.finish(ExactlyOnceProcessing);
-            sample.allows(&ExactlyOnceProcessing, &finding.violations[0]).map(|excuse| excuse.setting)
+            sample
+                .allows(&ExactlyOnceProcessing, &finding.violations[0])
+                .map(|allowed_by| allowed_by.listed())
         };
         assert_eq!(setting(true).as_deref(), Some("log.flush.interval.messages (default)"));
         assert_eq!(setting(false), None);

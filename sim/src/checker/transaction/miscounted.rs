@@ -1,6 +1,7 @@
 //! What allows that a record has no result, or several.
 
 use tribunal_engine::time::Instant;
+use tribunal_results::Cause;
 use tribunal_scenario::plan::{Commit, ConsumerPlan};
 
 use super::exactly_once_processing::Miscounted;
@@ -8,7 +9,7 @@ use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::group::unprocessed;
 use crate::checker::no_duplicates::{self, Copy};
 use crate::checker::rule::{Reach, Subject, record};
-use crate::checker::{Allowance, Excuse, FinishedRun};
+use crate::checker::{Allowance, AllowedBy, FinishedRun};
 use crate::evidence::history::{RecordId, Send, TransactionEnd};
 
 pub(super) fn allowance(run: &FinishedRun<'_>, one: &Miscounted) -> Option<Allowance> {
@@ -16,8 +17,8 @@ pub(super) fn allowance(run: &FinishedRun<'_>, one: &Miscounted) -> Option<Allow
     let (group, (partition, offset)) = (&table.group.as_ref()?.id, (&one.place.0, one.place.1));
     let results = run.results_of(partition, offset, one.record);
     let sends: Vec<&Send> = results.iter().filter_map(|record| run.history.send(*record)).collect();
-    if let Some(excuse) = asked_for(table, one, &sends) {
-        return Some(excuse.into());
+    if let Some(allowed_by) = asked_for(table, one, &sends) {
+        return Some(allowed_by.into());
     }
     let input = one
         .record
@@ -50,10 +51,11 @@ pub(super) fn allowance(run: &FinishedRun<'_>, one: &Miscounted) -> Option<Allow
 }
 
 /// The setting of the group that promises less than exactly once.
-fn asked_for(table: &ConsumerPlan, one: &Miscounted, sends: &[&Send]) -> Option<Excuse> {
+fn asked_for(table: &ConsumerPlan, one: &Miscounted, sends: &[&Send]) -> Option<AllowedBy> {
     if one.is_aborted {
         let why = "The group also reads records of aborted transactions, and writes output records for them.";
-        return (!table.config.read_committed).then(|| Excuse::new("isolation.level=read_uncommitted", why));
+        return (!table.config.read_committed)
+            .then(|| AllowedBy::new(Cause::setting("isolation.level", "read_uncommitted"), why));
     }
     match (table.group.as_ref()?.commit, one.results) {
         (Commit::AfterProcessing, 2..) => {
@@ -64,7 +66,7 @@ fn asked_for(table: &ConsumerPlan, one: &Miscounted, sends: &[&Send]) -> Option<
             } else {
                 "Committing after processing gives at-least-once delivery: records that were processed but not committed when a member crashed or lost its partition are processed again."
             };
-            Some(Excuse::new("commit=after-processing", why))
+            Some(AllowedBy::new(Cause::setting("commit", "after-processing"), why))
         }
         (Commit::BeforeProcessing, 0) => Some(unprocessed::at_most_once()),
         (_, 2..) if !table.output.as_ref()?.config.enable_idempotence => {

@@ -16,10 +16,11 @@ use std::collections::BTreeSet;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_results::Cause;
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::super::found::Found;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{AllowedBy, Case, Checker, Finding, FinishedRun, Violation};
 use super::{Torn, counts};
 use crate::checker::Allowance;
 use crate::evidence::history::{RecordId, TransactionEnd};
@@ -128,7 +129,7 @@ impl Checker for NoAbortedRead {
         let Case::Torn(torn) = &violation.case else { return None };
         if torn.reads_all {
             let why = "By default, consumers also read records of open and aborted transactions.";
-            return Some(Excuse::new("isolation.level=read_uncommitted", why).into());
+            return Some(AllowedBy::new(Cause::setting("isolation.level", "read_uncommitted"), why).into());
         }
         // If it was delivered before its producer asked for the commit, no later harm explains that.
         let (one, given) = (run.history.transactions.get(torn.transaction)?, violation.at?);
@@ -140,7 +141,7 @@ impl Checker for NoAbortedRead {
         })
     }
 
-    fn unpromised(&self, plan: &Plan) -> Option<String> {
+    fn unpromised(&self, plan: &Plan) -> Option<Cause> {
         let in_transactions = |topic: &TopicName| {
             plan.writers().any(|writer| writer.topic == topic && writer.config.transactional_id.is_some())
         };
@@ -150,7 +151,7 @@ impl Checker for NoAbortedRead {
             .filter(|table| !table.config.read_committed)
             .flat_map(|table| &table.topics);
         let mut reads_all = reads_all.filter(|topic| in_transactions(topic));
-        reads_all.next().map(|_| "isolation.level=read_uncommitted".to_owned())
+        reads_all.next().map(|_| Cause::setting("isolation.level", "read_uncommitted"))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -208,8 +209,8 @@ mod tests {
         sample.audit_reads(&[0, 1, 2], 40);
         let finding = sample.finish(NoAbortedRead);
         assert_eq!(finding.violated(), 3);
-        let excuse = sample.sample.allows(&NoAbortedRead, &finding.violations[0]).expect("it is allowed");
-        assert_eq!(excuse.setting, "isolation.level=read_uncommitted");
+        let allowed_by = sample.sample.allows(&NoAbortedRead, &finding.violations[0]).expect("it is allowed");
+        assert_eq!(allowed_by.listed(), "isolation.level=read_uncommitted");
     }
 
     #[test]

@@ -163,6 +163,8 @@ fn told(one: &Transaction) -> String {
 
 #[cfg(test)]
 mod tests {
+    use crate::evidence::history::SendFailure;
+    use tribunal_engine::error::ErrorCode;
     use tribunal_engine::event::Event;
     use tribunal_engine::id::ProducerId;
     use tribunal_engine::offset::Offset;
@@ -205,8 +207,8 @@ mod tests {
             if finding.violations.is_empty() { "Held" } else { "Broken" }
         };
         let (failed, unknown) = (
-            || SendOutcome::Failed("NOT_ENOUGH_REPLICAS".to_owned()),
-            || SendOutcome::Unknown("timed out".to_owned()),
+            || SendOutcome::Failed(SendFailure::refused(ErrorCode::NotEnoughReplicas)),
+            || SendOutcome::Unknown(SendFailure::unanswered()),
         );
         let compacted: fn(&mut TransactionSample) = |run| run.sample.compacts(1, 1);
         assert_eq!(judged(failed(), TransactionEnd::Committed, &[0, 1], |_| {}), "Broken");

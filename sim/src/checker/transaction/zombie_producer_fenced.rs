@@ -122,7 +122,9 @@ mod tests {
             let old = &mut run.sample.history.transactions[0];
             (old.asked, old.ended) = (late, late);
             let finding = run.finish(ZombieProducerFenced);
-            run.sample.allows(&ZombieProducerFenced, &finding.violations[0]).map(|excuse| excuse.setting)
+            run.sample
+                .allows(&ZombieProducerFenced, &finding.violations[0])
+                .map(|allowed_by| allowed_by.listed())
         };
         assert_eq!(
             setting("__transaction_state", 500, true).as_deref(),

@@ -6,6 +6,7 @@
 
 mod connector;
 mod content;
+mod failure;
 mod group;
 mod mirror;
 mod progress;
@@ -19,6 +20,7 @@ use std::fmt;
 
 use bytes::Bytes;
 pub use connector::ConnectorHistory;
+pub use failure::SendFailure;
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
 pub use mirror::{AcrossSites, MirrorHistory, Start};
 pub use progress::Progress;
@@ -74,31 +76,6 @@ fn is_key(key: Option<u64>, bytes: Option<&[u8]>) -> bool {
     bytes.strip_prefix(KEY_PREFIX.as_bytes()) == Some(itoa::Buffer::new().format(key).as_bytes())
 }
 
-/// Why a send failed that never got its turn.
-pub const WAITED: &str = "not sent within delivery.timeout.ms: earlier records waited";
-
-/// Why nobody knows the end of a send whose client's process ended first.
-pub const DIED: &str = tribunal_results::artifact::Refusal::DIED;
-
-/// Why a producer refuses a record; the value of the setting follows.
-pub(crate) const OVER_REQUEST_SIZE: &str = "larger than max.request.size";
-/// The same if its buffer is what is too small.
-pub(crate) const OVER_BUFFER: &str = "the record or batch.size is larger than buffer.memory";
-
-/// Why a record is refused whatever state the cluster is in.
-const REFUSED_ITSELF: [&str; 5] =
-    ["MESSAGE_TOO_LARGE", OVER_REQUEST_SIZE, OVER_BUFFER, "INVALID_RECORD", "INVALID_TIMESTAMP"];
-
-/// Why a client is refused that has lost its `transactional.id`, its transaction or its place in the group: others may write.
-const REFUSED_CLIENT: [&str; 6] = [
-    "INVALID_PRODUCER_EPOCH",
-    "PRODUCER_FENCED",
-    "UNKNOWN_MEMBER_ID",
-    "ILLEGAL_GENERATION",
-    "STALE_MEMBER_EPOCH",
-    "FENCED_INSTANCE_ID",
-];
-
 /// How a send ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SendOutcome {
@@ -110,9 +87,9 @@ pub enum SendOutcome {
         offset: Option<Offset>,
     },
     /// Provably without effect.
-    Failed(String),
+    Failed(SendFailure),
     /// It may or may not be in the log.
-    Unknown(String),
+    Unknown(SendFailure),
     /// The run ended before it did: like unknown.
     Pending,
 }
@@ -146,10 +123,8 @@ impl Send {
     #[must_use]
     pub fn abandoned(&self) -> Option<Instant> {
         self.completed.filter(|_| match &self.outcome {
-            SendOutcome::Unknown(why) => why == DIED,
-            SendOutcome::Failed(why) => {
-                REFUSED_ITSELF.iter().chain(&REFUSED_CLIENT).any(|refusal| why.contains(refusal))
-            }
+            SendOutcome::Unknown(why) => *why == SendFailure::ClientDied,
+            SendOutcome::Failed(why) => why.is_final(),
             SendOutcome::Acknowledged { .. } | SendOutcome::Pending => false,
         })
     }

@@ -51,9 +51,6 @@ pub struct HighWatermarkMove {
     pub to: Offset,
 }
 
-/// Why a log was cut that was shorter when its broker came back: the bytes had not been synced.
-pub const LOST_AT_RESTART: &str = "lost at restart";
-
 /// A cut of a replica's log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cut {
@@ -65,8 +62,8 @@ pub struct Cut {
     pub lost: Vec<BatchId>,
     /// The new log end offset.
     pub to: Offset,
-    /// The truncation with its reason, or [`LOST_AT_RESTART`].
-    pub why: String,
+    /// The truncation with its reason; `None` if the log was shorter when its broker came back, because the bytes had not been synced.
+    pub why: Option<String>,
 }
 
 /// A log came back that begins later than its broker had noted.

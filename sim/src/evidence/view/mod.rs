@@ -18,7 +18,7 @@ mod take;
 
 use std::collections::BTreeMap;
 
-pub use change::{Acknowledgement, Append, Cut, Deletion, HighWatermarkMove, LOST_AT_RESTART, MissingStart};
+pub use change::{Acknowledgement, Append, Cut, Deletion, HighWatermarkMove, MissingStart};
 pub use cluster_event::{ClusterEvent, ClusterEventKind, Phase, is_internal, partition_of};
 pub use group::{
     AcceptedCommit, Arrival, Assigned, Departure, Expiration, GroupView, Rebalance, UncleanOffsetsElection,

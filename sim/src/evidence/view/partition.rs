@@ -8,10 +8,7 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::{
-    Acknowledgement, Append, Cut, Deletion, HighWatermarkMove, LOST_AT_RESTART, MissingStart, ReplicaView,
-    holds,
-};
+use super::{Acknowledgement, Append, Cut, Deletion, HighWatermarkMove, MissingStart, ReplicaView, holds};
 
 /// What the controller has committed about a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,7 +71,7 @@ impl PartitionView {
     /// another record's. Not if it has the record again: the cut was undone, or a later leader had it.
     pub(crate) fn was_truncated(&self, offset: Offset, epoch: LeaderEpoch, until: Instant) -> bool {
         let covers = |batch: &BatchId| holds(batch, offset, Some(epoch));
-        let mut truncations = self.cuts.iter().filter(|cut| cut.why != LOST_AT_RESTART && cut.at <= until);
+        let mut truncations = self.cuts.iter().filter(|cut| cut.why.is_some() && cut.at <= until);
         let is_back = |cut: &Cut| {
             let later = self.appends.iter().skip(self.appends.partition_point(|append| append.at < cut.at));
             let mut later = later.take_while(|append| append.at <= until);
@@ -210,7 +207,7 @@ impl PartitionView {
     /// Records that replicas have cut so far to follow a leader.
     #[must_use]
     pub fn truncated(&self) -> i64 {
-        let truncations = self.cuts.iter().filter(|cut| cut.why != LOST_AT_RESTART);
+        let truncations = self.cuts.iter().filter(|cut| cut.why.is_some());
         truncations.flat_map(|cut| &cut.lost).map(|batch| batch.last.since(batch.base) + 1).sum()
     }
 

@@ -6,7 +6,7 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::{Cut, LOST_AT_RESTART};
+use super::Cut;
 
 /// A replica as its own events describe it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -57,7 +57,7 @@ impl ReplicaView {
         // Its high watermark begins there, and it tells of none that does not move.
         self.log_start = self.log_start.max(start);
         let lost = self.log.get(gone)?.to_vec();
-        Some(Cut { at, broker, to: lost.first()?.base, lost, why: LOST_AT_RESTART.to_owned() })
+        Some(Cut { at, broker, to: lost.first()?.base, lost, why: None })
     }
 
     pub(super) fn cut(&mut self, end: Offset) {

@@ -10,7 +10,7 @@ use tribunal_engine::time::Instant;
 
 use super::{
     Acknowledgement, Append, ClusterEvent, ClusterEventKind, ClusterView, Committed, Cut, Deletion,
-    GroupView, HighWatermarkMove, LOST_AT_RESTART, Leaderless, MissingStart, PartitionView, ReplicaView,
+    GroupView, HighWatermarkMove, Leaderless, MissingStart, PartitionView, ReplicaView,
     UncleanOffsetsElection, VoterView, group, is_internal, partition_of,
 };
 
@@ -190,7 +190,7 @@ impl ClusterView {
             Event::RecoveryCut { at: start, reason: Event::MISSING_START, .. } => {
                 note_missing_start(partition, at, node, *start);
             }
-            Event::Truncated { to, .. } => cut(partition, at, node, *to, &event.to_string()),
+            Event::Truncated { to, .. } => cut(partition, at, node, *to, Some(event.to_string())),
             Event::Compacted { to, .. } => {
                 partition.compacted_before = partition.compacted_before.max(*to);
             }
@@ -228,7 +228,7 @@ impl ClusterView {
             Event::Recovered { end, .. } => {
                 let replica = partition.replicas.entry(node).or_insert_with(ReplicaView::new);
                 replica.up = true;
-                cut(partition, at, node, *end, LOST_AT_RESTART);
+                cut(partition, at, node, *end, None);
                 if let Some(replica) = partition.replicas.get_mut(&node) {
                     replica.high_watermark = replica.log_start;
                 }
@@ -278,21 +278,20 @@ fn take_replica_event(replica: &mut ReplicaView, event: &Event) {
     }
 }
 
-fn cut(partition: &mut PartitionView, at: Instant, broker: NodeId, to: Offset, why: &str) {
+fn cut(partition: &mut PartitionView, at: Instant, broker: NodeId, to: Offset, why: Option<String>) {
     let Some(replica) = partition.replicas.get_mut(&broker) else { return };
     if to < replica.end() {
         let kept = replica.log.partition_point(|batch| batch.last < to);
         let lost = replica.log.get(kept..).unwrap_or_default().to_vec();
         replica.cut(to);
-        partition.cuts.push(Cut { at, broker, lost, to, why: why.to_owned() });
+        partition.cuts.push(Cut { at, broker, lost, to, why });
     }
 }
 
 /// A log came back that has nothing before `start`.
 fn note_missing_start(partition: &mut PartitionView, at: Instant, broker: NodeId, start: Offset) {
     let Some(replica) = partition.replicas.get_mut(&broker) else { return };
-    let whole =
-        Cut { at, broker, lost: replica.log.clone(), to: Offset::ZERO, why: LOST_AT_RESTART.to_owned() };
+    let whole = Cut { at, broker, lost: replica.log.clone(), to: Offset::ZERO, why: None };
     partition.missing_starts.push(MissingStart { gone: replica.lose_before(start, at, broker), whole });
 }
 
@@ -319,7 +318,7 @@ fn undo_cuts(
         back.push(batch);
     }
     let Some(first) = back.last() else { return };
-    cut(partition, at, broker, first.base, LOST_AT_RESTART);
+    cut(partition, at, broker, first.base, None);
     back.reverse();
     partition.appends.extend(back.iter().map(|batch| Append { at, broker, batch: *batch }));
     if let Some(replica) = partition.replicas.get_mut(&broker) {

@@ -6,13 +6,12 @@ use tribunal_engine::message::Acks;
 use tribunal_scenario::Plan;
 
 use super::trace::{Trace, holds_at};
-use crate::checker::Excuse;
+use crate::checker::AllowedBy;
 use crate::checker::no_acked_record_lost::Lost;
-use crate::evidence::view::LOST_AT_RESTART;
 
 /// The class of a loss.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Cause {
+pub enum LossCause {
     /// acks=0, and no broker is known to have had the record.
     NeverAppended,
     /// A replica outside the ISR was elected.
@@ -37,20 +36,22 @@ pub enum Cause {
     TombstoneExpired,
 }
 
-impl Cause {
+impl LossCause {
     pub(super) fn words(self) -> &'static str {
         match self {
-            Cause::NeverAppended => "never appended",
-            Cause::UncleanElection => "unclean election",
-            Cause::LostWithPower => "not flushed before the power failure",
-            Cause::LostWithFiles => "in files that were removed or corrupted",
-            Cause::LeaderAlone => "acknowledged by the leader alone",
-            Cause::NotOnTheNewLeader => "acknowledged before the next leader had it",
-            Cause::AcknowledgedTooEarly => "acknowledged with acks=all before all in-sync replicas had it",
-            Cause::CutBeforeElection => "truncated by an in-sync replica that then became leader",
-            Cause::Deleted => "deleted from the start of the log",
-            Cause::TombstoneExpired => "tombstone removed before the value it deletes",
-            Cause::Unexplained => "unexplained",
+            LossCause::NeverAppended => "never appended",
+            LossCause::UncleanElection => "unclean election",
+            LossCause::LostWithPower => "not flushed before the power failure",
+            LossCause::LostWithFiles => "in files that were removed or corrupted",
+            LossCause::LeaderAlone => "acknowledged by the leader alone",
+            LossCause::NotOnTheNewLeader => "acknowledged before the next leader had it",
+            LossCause::AcknowledgedTooEarly => {
+                "acknowledged with acks=all before all in-sync replicas had it"
+            }
+            LossCause::CutBeforeElection => "truncated by an in-sync replica that then became leader",
+            LossCause::Deleted => "deleted from the start of the log",
+            LossCause::TombstoneExpired => "tombstone removed before the value it deletes",
+            LossCause::Unexplained => "unexplained",
         }
     }
 }
@@ -113,34 +114,38 @@ impl Removal {
 }
 
 /// The class of a loss: the first that fits, from the strongest reason to the weakest.
-pub(super) fn cause(lost: &Lost<'_>, trace: &Trace<'_>) -> Cause {
+pub(super) fn cause(lost: &Lost<'_>, trace: &Trace<'_>) -> LossCause {
     let (Some(given), Some(batch), Some(state)) = (&trace.given, trace.batch, trace.state) else {
-        return if lost.producer.acks == Acks::None { Cause::NeverAppended } else { Cause::Unexplained };
+        return if lost.producer.acks == Acks::None {
+            LossCause::NeverAppended
+        } else {
+            LossCause::Unexplained
+        };
     };
     if trace.deletion.is_some() {
-        return Cause::Deleted;
+        return LossCause::Deleted;
     }
     let missing_in_isr = given.isr.iter().any(|member| !trace.held_by.contains(member));
     let Some(election) = trace.election else {
-        let own = trace.cuts.iter().any(|cut| cut.broker == given.broker && cut.why == LOST_AT_RESTART);
-        return if own { Cause::LostWithPower } else { Cause::Unexplained };
+        let own = trace.cuts.iter().any(|cut| cut.broker == given.broker && cut.why.is_none());
+        return if own { LossCause::LostWithPower } else { LossCause::Unexplained };
     };
     if election.reason == ElectionReason::Unclean {
-        return Cause::UncleanElection;
+        return LossCause::UncleanElection;
     }
     let cut = trace
         .cuts
         .iter()
         .find(|cut| cut.broker == election.leader && given.at <= cut.at && cut.at <= election.effective);
     match cut {
-        Some(cut) if cut.why == LOST_AT_RESTART && trace.took_files => Cause::LostWithFiles,
-        Some(cut) if cut.why == LOST_AT_RESTART => Cause::LostWithPower,
-        Some(_) => Cause::CutBeforeElection,
-        None if lost.producer.acks == Acks::All && missing_in_isr => Cause::AcknowledgedTooEarly,
-        None if lost.producer.acks == Acks::All => Cause::Unexplained,
-        None if trace.held_by == [given.broker] => Cause::LeaderAlone,
-        None if !holds_at(state, election.leader, &batch, given.at) => Cause::NotOnTheNewLeader,
-        None => Cause::Unexplained,
+        Some(cut) if cut.why.is_none() && trace.took_files => LossCause::LostWithFiles,
+        Some(cut) if cut.why.is_none() => LossCause::LostWithPower,
+        Some(_) => LossCause::CutBeforeElection,
+        None if lost.producer.acks == Acks::All && missing_in_isr => LossCause::AcknowledgedTooEarly,
+        None if lost.producer.acks == Acks::All => LossCause::Unexplained,
+        None if trace.held_by == [given.broker] => LossCause::LeaderAlone,
+        None if !holds_at(state, election.leader, &batch, given.at) => LossCause::NotOnTheNewLeader,
+        None => LossCause::Unexplained,
     }
 }
 
@@ -150,12 +155,12 @@ pub(super) fn rule(
     plan: &Plan,
     lost: &Lost<'_>,
     trace: &Trace<'_>,
-    cause: Cause,
-    excuse: Option<&Excuse>,
+    cause: LossCause,
+    allowed_by: Option<&AllowedBy>,
 ) -> String {
     let course = course(lost, trace, cause);
-    match excuse {
-        Some(excuse) => format!("{course} Allowed by {}.", excuse.setting),
+    match allowed_by {
+        Some(allowed_by) => format!("{course} Allowed by {}.", allowed_by.listed()),
         None => format!(
             "{course} No setting allows that (acks={}, protocol `{}`).",
             lost.producer.acks, plan.protocol_name
@@ -164,39 +169,39 @@ pub(super) fn rule(
 }
 
 /// What the brokers did, in a sentence.
-fn course(lost: &Lost<'_>, trace: &Trace<'_>, cause: Cause) -> String {
+fn course(lost: &Lost<'_>, trace: &Trace<'_>, cause: LossCause) -> String {
     let acker = trace.given.as_ref().map_or_else(String::new, |given| format!("broker {}", given.broker));
     let elected = trace.election.map_or_else(String::new, |election| format!("broker {}", election.leader));
     match cause {
-        Cause::NeverAppended => {
+        LossCause::NeverAppended => {
             "The producer did not wait for a broker, and none is known to have had the record.".to_owned()
         }
-        Cause::UncleanElection => {
+        LossCause::UncleanElection => {
             format!("{} was not in sync and became leader without the record.", capital(&elected))
         }
-        Cause::LostWithPower => format!(
+        LossCause::LostWithPower => format!(
             "The record was only in the page cache: {} lost it in a power failure, then led the partition \
              without it.",
             if elected.is_empty() { acker } else { elected }
         ),
-        Cause::LostWithFiles => format!(
+        LossCause::LostWithFiles => format!(
             "{} lost the record with its files, then led the partition without it.",
             capital(&elected)
         ),
-        Cause::LeaderAlone if lost.producer.acks == Acks::None => format!(
+        LossCause::LeaderAlone if lost.producer.acks == Acks::None => format!(
             "The producer did not wait for a response: only {acker} had the record, and {elected} was \
              elected without it."
         ),
-        Cause::LeaderAlone => format!(
+        LossCause::LeaderAlone => format!(
             "{} acknowledged before any follower had the record, and {elected} was elected without it.",
             capital(&acker)
         ),
-        Cause::NotOnTheNewLeader => format!(
+        LossCause::NotOnTheNewLeader => format!(
             "{} acknowledged when {} had the record; {elected}, which was elected, did not.",
             capital(&acker),
             brokers(&trace.held_by)
         ),
-        Cause::AcknowledgedTooEarly => {
+        LossCause::AcknowledgedTooEarly => {
             let isr = trace.given.as_ref().map(|given| given.isr.as_slice()).unwrap_or_default();
             let missing: Vec<NodeId> =
                 isr.iter().copied().filter(|member| !trace.held_by.contains(member)).collect();
@@ -206,16 +211,16 @@ fn course(lost: &Lost<'_>, trace: &Trace<'_>, cause: Cause) -> String {
                 brokers(&missing)
             )
         }
-        Cause::CutBeforeElection => format!(
+        LossCause::CutBeforeElection => format!(
             "{} was in sync and had the record, but truncated it from its log before being elected.",
             capital(&elected)
         ),
-        Cause::Deleted => "The record was deleted from the start of the log.".to_owned(),
-        Cause::TombstoneExpired => {
+        LossCause::Deleted => "The record was deleted from the start of the log.".to_owned(),
+        LossCause::TombstoneExpired => {
             "Compaction removed this tombstone, but the final read still found an older value of its key."
                 .to_owned()
         }
-        Cause::Unexplained => {
+        LossCause::Unexplained => {
             format!(
                 "{} is missing, and neither a leader election nor a log truncation explains it.",
                 lost.send.record

@@ -11,7 +11,7 @@ mod steps;
 mod tests;
 mod trace;
 
-pub use cause::{BrokerFailure, Cause, Removal};
+pub use cause::{BrokerFailure, LossCause, Removal};
 pub use grid::{GridCell, GridMoment, GridRow, OffsetGrid};
 pub use steps::ChainStep;
 use trace::Trace;
@@ -23,7 +23,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
 
-use crate::checker::Excuse;
+use crate::checker::AllowedBy;
 use crate::checker::no_acked_record_lost::Lost;
 use crate::evidence::history::RecordId;
 use crate::judge::promise::Judgement;
@@ -68,7 +68,7 @@ pub struct LossChain {
     /// What let it happen: the course of events, and the setting that allows it, which is the verdict's.
     pub rule: String,
     /// The course of events as a class.
-    pub cause: Cause,
+    pub cause: LossCause,
     /// What struck the broker that had acknowledged.
     pub failure: BrokerFailure,
     /// What removed the last copies.
@@ -81,9 +81,10 @@ pub fn loss_chains(plan: &Plan, run: &RunOutcome, judgement: &Judgement<'_>, kep
     let violations = &judgement.finding.violations;
     let all: Vec<Lost<'_>> = violations.iter().filter_map(|one| Lost::of(&run.history, one)).collect();
     let traces: Vec<Trace<'_>> = all.iter().take(kept_max).map(|lost| Trace::of(plan, run, lost)).collect();
-    let judged = all.iter().zip(&judgement.excuses).zip(&traces);
-    let chains =
-        judged.map(|((lost, excuse), trace)| chain(plan, run, lost, trace, excuse.as_ref())).collect();
+    let judged = all.iter().zip(&judgement.allowed_by).zip(&traces);
+    let chains = judged
+        .map(|((lost, allowed_by), trace)| chain(plan, run, lost, trace, allowed_by.as_ref()))
+        .collect();
     let grid = traces.iter().find_map(|trace| grid::grid(run, trace, &all));
     Losses { total: all.len() as u64, chains, grid }
 }
@@ -93,11 +94,11 @@ fn chain(
     run: &RunOutcome,
     lost: &Lost<'_>,
     trace: &Trace<'_>,
-    excuse: Option<&Excuse>,
+    allowed_by: Option<&AllowedBy>,
 ) -> LossChain {
     let acked_at = lost.send.completed.unwrap_or(lost.send.invoked);
     let has_expired = trace.deletion.is_none() && lost.has_expired(&run.finished(plan));
-    let cause = if has_expired { Cause::TombstoneExpired } else { cause::cause(lost, trace) };
+    let cause = if has_expired { LossCause::TombstoneExpired } else { cause::cause(lost, trace) };
     LossChain {
         record: lost.send.record,
         producer: lost.producer.name.clone(),
@@ -110,7 +111,7 @@ fn chain(
         isr: trace.given.as_ref().map(|given| given.isr.clone()).unwrap_or_default(),
         held_by: trace.held_by.clone(),
         steps: steps::steps(run, lost, trace),
-        rule: cause::rule(plan, lost, trace, cause, excuse),
+        rule: cause::rule(plan, lost, trace, cause, allowed_by),
         cause,
         failure: trace.failure(),
         removal: trace.removal(),

@@ -9,7 +9,7 @@ use super::cause::brokers;
 use super::trace::{Election, Trace, start_of};
 use crate::checker::no_acked_record_lost::Lost;
 use crate::evidence::fault::{FaultRecord, listed};
-use crate::evidence::view::{Append, ClusterEvent, ClusterEventKind, Cut, Deletion, LOST_AT_RESTART, Phase};
+use crate::evidence::view::{Append, ClusterEvent, ClusterEventKind, Cut, Deletion, Phase};
 use crate::run::RunOutcome;
 
 /// One step of a chain.
@@ -203,7 +203,7 @@ fn elected(election: &Election, lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep
 fn removed(run: &RunOutcome, cut: &Cut, trace: &Trace<'_>) -> ChainStep {
     let records: i64 = cut.lost.iter().map(|batch| batch.last.since(batch.base) + 1).sum();
     let records = if records == 1 { "1 record".to_owned() } else { format!("{records} records") };
-    let (label, text) = if cut.why == LOST_AT_RESTART {
+    let (label, text) = if cut.why.is_none() {
         let mut own =
             run.view.cluster_events.iter().rev().filter(|it| it.node == Some(cut.broker) && it.at <= cut.at);
         let stop = own.find(|it| {

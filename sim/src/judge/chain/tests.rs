@@ -143,7 +143,7 @@ fn a_record_some_followers_had_is_no_loss_of_the_leader_alone() {
     let chain = only(&sample);
     assert_eq!(
         (chain.cause, chain.failure, chain.removal),
-        (Cause::NotOnTheNewLeader, BrokerFailure::Paused, Removal::Truncated)
+        (LossCause::NotOnTheNewLeader, BrokerFailure::Paused, Removal::Truncated)
     );
     assert_eq!(chain.held_by, [1, 3].map(NodeId));
 }
@@ -155,7 +155,7 @@ fn an_unclean_election_is_named() {
     sample.elects_uncleanly(3, 1);
     sample.log_is(&[]);
     let chain = only(&sample);
-    assert_eq!(chain.cause, Cause::UncleanElection);
+    assert_eq!(chain.cause, LossCause::UncleanElection);
     assert!(chain.rule.starts_with("Broker 3 was not in sync"), "{}", chain.rule);
     assert!(chain.rule.ends_with("Allowed by unclean.leader.election.enable=true."), "{}", chain.rule);
 }
@@ -167,7 +167,7 @@ fn a_leader_that_lost_power_and_led_on_is_named() {
     sample.elect_because(ElectionReason::EligibleReplicaReturned, 1, 1, &[1]);
     sample.log_is(&[]);
     let chain = only(&sample);
-    assert_eq!((chain.cause, chain.removal), (Cause::LostWithPower, Removal::LostAtRestart));
+    assert_eq!((chain.cause, chain.removal), (LossCause::LostWithPower, Removal::LostAtRestart));
     assert_eq!(signature(&chain), "not flushed before the power failure, leader lost power, lost at restart");
 }
 
@@ -178,7 +178,7 @@ fn an_acknowledgement_before_all_in_sync_replicas_had_it_is_named() {
     sample.elect(3, 1, &[3]);
     sample.log_is(&[]);
     let chain = only(&sample);
-    assert_eq!(chain.cause, Cause::AcknowledgedTooEarly);
+    assert_eq!(chain.cause, LossCause::AcknowledgedTooEarly);
     assert!(chain.rule.contains("although broker 3 in the ISR did not have"), "{}", chain.rule);
 }
 
@@ -189,7 +189,7 @@ fn a_cut_by_the_replica_that_then_led_is_named() {
     sample.process(1, ClusterEventKind::Crashed);
     sample.elect(2, 1, &[2]);
     sample.log_is(&[]);
-    assert_eq!(only(&sample).cause, Cause::CutBeforeElection);
+    assert_eq!(only(&sample).cause, LossCause::CutBeforeElection);
 }
 
 #[test]
@@ -215,7 +215,7 @@ fn a_record_sent_with_acks_0_into_the_void_has_a_chain_without_an_offset() {
     sample.log_is(&[]);
     let losses = losses(&sample);
     let chain = &losses.chains[0];
-    assert_eq!((chain.offset, chain.acked_by, chain.cause), (None, None, Cause::NeverAppended));
+    assert_eq!((chain.offset, chain.acked_by, chain.cause), (None, None, LossCause::NeverAppended));
     assert_eq!(chain.failure, BrokerFailure::Crashed);
     let sent = chain.steps.iter().find(|step| step.kind == StepKind::Message).expect("sent");
     assert_eq!((sent.to.as_deref(), sent.delivered), (Some("broker 1"), false));
@@ -248,7 +248,7 @@ fn a_record_that_retention_deleted_has_no_fault_in_its_story() {
     sample.log_is(&[]);
     let losses = losses(&sample);
     let chain = &losses.chains[0];
-    assert_eq!((chain.cause, chain.failure), (Cause::Deleted, BrokerFailure::None));
+    assert_eq!((chain.cause, chain.failure), (LossCause::Deleted, BrokerFailure::None));
     assert_eq!(chain.steps.iter().filter(|step| step.label == "deletes").count(), 1);
     assert!(!kinds(chain).contains(&StepKind::Election), "{:?}", kinds(chain));
 }
@@ -278,7 +278,7 @@ fn a_record_sent_with_acks_0_is_found_by_the_checksum_of_its_batch() {
     assert_eq!(offsets, [Some(Offset(7)), Some(Offset(8))]);
     let second = &losses.chains[1];
     assert_eq!((second.acked_by, second.held_by.as_slice()), (Some(NodeId(1)), [NodeId(1)].as_slice()));
-    assert_eq!(second.cause, Cause::LeaderAlone);
+    assert_eq!(second.cause, LossCause::LeaderAlone);
 }
 
 #[test]
@@ -343,7 +343,7 @@ fn a_record_that_was_acknowledged_as_a_retry_is_traced_from_its_first_write() {
     sample.elects_last_known(2, 2);
     sample.log_is(&[]);
     let chain = only(&sample);
-    assert_eq!((chain.cause, chain.held_by), (Cause::LostWithPower, [1, 2].map(NodeId).to_vec()));
+    assert_eq!((chain.cause, chain.held_by), (LossCause::LostWithPower, [1, 2].map(NodeId).to_vec()));
     let appends = |step: &ChainStep| step.text.starts_with("Broker 1, the leader in epoch 0, appends");
     assert!(chain.steps.iter().any(appends), "{:?}", chain.steps);
 }

@@ -18,7 +18,7 @@ use crate::checker::no_acked_record_lost::Lost;
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId, Send, key_bytes};
 use crate::evidence::view::{
-    Acknowledgement, Append, ClusterEvent, ClusterEventKind, Cut, Deletion, LOST_AT_RESTART, PartitionView,
+    Acknowledgement, Append, ClusterEvent, ClusterEventKind, Cut, Deletion, PartitionView,
 };
 use crate::ledger::{Entry, IN_TRANSIT, Place, Takeover};
 use crate::run::RunOutcome;
@@ -178,8 +178,8 @@ impl<'a> Trace<'a> {
 
     /// What removed the last copies, as a class.
     pub(super) fn removal(&self) -> Removal {
-        let at_restart = self.cuts.iter().any(|cut| cut.why == LOST_AT_RESTART);
-        let truncated = self.cuts.iter().any(|cut| cut.why != LOST_AT_RESTART);
+        let at_restart = self.cuts.iter().any(|cut| cut.why.is_none());
+        let truncated = self.cuts.iter().any(|cut| cut.why.is_some());
         match (at_restart, truncated) {
             (false, false) => Removal::None,
             (true, false) => Removal::LostAtRestart,

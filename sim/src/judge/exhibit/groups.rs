@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_results::Cause;
+use tribunal_results::artifact::GroupCauses;
 use tribunal_results::artifact::{
     Backlog, GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand,
 };
@@ -39,14 +41,22 @@ pub fn figures(groups: &BTreeMap<String, measure::GroupFigures>) -> Vec<GroupFig
         too_slow_for: figures.too_slow_for,
         without_members_ns: figures.without_members.and_then(|time| time.as_nanos().try_into().ok()),
         rebalance_under_load_ns: figures.rebalance_under_load.as_nanos().try_into().ok(),
-        rebalance_setting: figures.session.clone().filter(|_| figures.rebalance_waited_for_session),
+        rebalance_setting: figures
+            .session
+            .as_ref()
+            .map(Cause::to_string)
+            .filter(|_| figures.rebalance_waited_for_session),
         gave_up: figures.gave_up.clone(),
         overload: figures.overload.as_ref().map(measure::Overload::reason),
         standstill_ns: figures
             .longest_standstill
             .map(|time| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)),
-        standstill_setting: figures.standstill_setting.clone(),
-        session: figures.session.clone(),
+        standstill_setting: figures.standstill_setting.as_ref().map(|why| why.text.clone()),
+        session: figures.session.as_ref().map(Cause::to_string),
+        causes: GroupCauses {
+            standstill: figures.standstill_setting.iter().flat_map(|why| why.causes.clone()).collect(),
+            session: figures.session.clone(),
+        },
         quota: figures.quota,
         result_time: (figures.results.samples() > 0).then(|| percentiles(&figures.results)),
     };

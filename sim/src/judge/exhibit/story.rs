@@ -376,7 +376,7 @@ fn of_disk(plan: &Plan, cluster_event: &ClusterEvent) -> Option<Candidate> {
 /// The first case of what the verdict is about. Lost records have steps of their own, and much else follows from them.
 fn first_case(judgements: &[Judgement<'_>]) -> Option<Candidate> {
     let violated =
-        |judgement: &&Judgement<'_>| matches!(judgement.verdict, Verdict::Broken | Verdict::Allowed { .. });
+        |judgement: &&Judgement<'_>| matches!(judgement.verdict, Verdict::Broken | Verdict::Allowed(_));
     let is_lost = |judgement: &Judgement<'_>| judgement.finding.guarantee == Guarantee::NoAckedRecordLost;
     let broken = judgements.iter().find(|one| one.verdict == Verdict::Broken);
     let judgement = broken.or_else(|| judgements.iter().find(violated)).filter(|one| !is_lost(one))?;

@@ -22,6 +22,7 @@ use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_results::{Cause, Explanation};
 use tribunal_scenario::Plan;
 
 use super::down::without_leader;
@@ -246,7 +247,7 @@ impl Availability {
 /// Measures every consumer without a group: a record it has not read yet is wanted from its acknowledgement on, in each
 /// partition of its own. So a consumer with nothing to read has no outage, nor one that has a record before its producer
 /// has the answer. Who reads committed records wants those of a transaction once it is committed.
-pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<String, Availability> {
+pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Explanation, Availability> {
     let mut readable: BTreeMap<&TopicPartition, Vec<&Send>> = BTreeMap::new();
     for (_, send) in run.history.load_sends() {
         if let Some((partition, _)) = send.acknowledged() {
@@ -254,7 +255,7 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
         }
     }
     let committed = committed(&run.history);
-    let mut found: BTreeMap<String, Availability> = BTreeMap::new();
+    let mut found: BTreeMap<Explanation, Availability> = BTreeMap::new();
     let steps = LazyCell::new(|| steps(&run.view, |partition| readable.contains_key(partition)));
     // A consumer that starts again is another reader, but nobody waits for the one that has ended.
     let mut consumers: BTreeMap<&str, Vec<&Reader>> = BTreeMap::new();
@@ -292,11 +293,10 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
             let setting = table.zip(one.longest).and_then(|(table, span)| {
                 let timeout = table.config.request_timeout;
                 let of_transaction = || {
-                    let (name, timeout) =
-                        held_up_by_a_transaction(table, &run.finished(plan), span, load.end)?;
-                    Some(format!("{name}={}", timeout.as_millis()))
+                    held_up_by_a_transaction(table, &run.finished(plan), span, load.end).map(Cause::millis)
                 };
-                let of_request = || waited(&reads, span, timeout).then(|| table.request_timeout_setting());
+                let of_request =
+                    || waited(&reads, span, timeout).then(|| Cause::millis(table.request_timeout_setting()));
                 let of_replicas = || {
                     (span.length() >= KEPT_MIN)
                         .then(|| below_minimum(plan, (*steps).get(partition)?, partition, span))?
@@ -304,12 +304,12 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
                 let of_quota = || {
                     let mut faults = run.faults.iter().filter_map(|fault| super::active(fault, load.end));
                     let is_it = span.length() >= KEPT_MIN && !faults.any(|fault| fault.overlaps(&span));
-                    table.quota.filter(|_| is_it).map(|quota| format!("consumer_byte_rate={quota}"))
+                    table.quota.filter(|_| is_it).map(|quota| Cause::setting("consumer_byte_rate", quota))
                 };
                 // Without a group it has no committed offset to begin at.
                 let of_position = || {
                     (reads.is_empty() && table.config.auto_offset_reset == OffsetReset::None)
-                        .then(|| table.offset_reset())
+                        .then(|| Cause::setting("auto.offset.reset", table.offset_reset()))
                 };
                 of_position()
                     .or_else(of_transaction)
@@ -317,9 +317,12 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
                     .or_else(of_replicas)
                     .or_else(of_request)
             });
+            let consumer = Cause::Consumer { name: reader.name.clone() };
             let name = match setting {
-                Some(setting) => format!("{}: {setting}", reader.name),
-                None => reader.name.clone(),
+                Some(setting) => {
+                    Explanation { text: format!("{consumer}: {setting}"), causes: vec![consumer, setting] }
+                }
+                None => consumer.into(),
             };
             let all = found.entry(name).or_default();
             if one.longest.map(|span| span.length()) > all.longest.map(|span| span.length()) {

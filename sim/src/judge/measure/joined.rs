@@ -141,7 +141,7 @@ impl Measured {
                 })
                 .or_insert(*own);
         }
-        add_to(&mut self.refusals, &site.refusals, |all, more| *all += more);
+        self.refusals.add(&site.refusals);
         add_to(&mut self.lost_by_fault, &site.lost_by_fault, |all, more| *all += more);
         site.outage_by_firing
             .iter()

@@ -60,6 +60,7 @@ use lingering::Lingering;
 pub(crate) use loss::by_firing as losses_by_firing;
 use pauses::Pauses;
 pub use recovery::{FaultRecovery, leaders_at};
+pub use refusals::Refusals;
 use serde::{Deserialize, Serialize};
 pub use sites::Across;
 pub(crate) use sites::exposure;
@@ -68,6 +69,7 @@ pub use throughput::Throughput;
 pub use transactions::TransactionCounts;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_results::Explanation;
 use tribunal_scenario::expr::Window;
 use tribunal_scenario::{Guarantee, Plan};
 
@@ -193,7 +195,7 @@ pub struct Measured {
     /// When partitions could not be written, by partition.
     pub partitions: BTreeMap<TopicPartition, Availability>,
     /// What decided how long the longest of these times was, if anything explains it: a setting, or machines that were down.
-    pub outage_setting: Option<String>,
+    pub outage_setting: Option<Explanation>,
     /// The brokers that left the ISR in the longest of these times.
     pub left_in_outage: Vec<NodeId>,
     /// The labels of the faults of the network that no write got past in it.
@@ -204,12 +206,12 @@ pub struct Measured {
     pub out_of_sync: Option<(TopicPartition, Span)>,
     /// When clients could not write, by client.
     pub clients: BTreeMap<String, Availability>,
-    /// When consumers without a group read nothing although there was something to read, by consumer.
-    pub readers: BTreeMap<String, Availability>,
+    /// When consumers without a group read nothing although there was something to read, by the consumer and what it waited for.
+    pub readers: BTreeMap<Explanation, Availability>,
     /// The records that consumers without a group had not read when the run ended, by consumer; only of those that were behind.
     pub unread: BTreeMap<String, u64>,
     /// Why sends failed or have no known end.
-    pub refusals: BTreeMap<String, u64>,
+    pub refusals: Refusals,
     /// How transactions ended.
     pub transactions: TransactionCounts,
     /// What followed each fault that fired, in the order of the plan.
@@ -253,24 +255,29 @@ impl Measured {
 
     /// The longest time in which a consumer without a group read nothing, and which.
     #[must_use]
-    pub fn longest_read_outage(&self) -> Option<(&String, Span)> {
+    pub fn longest_read_outage(&self) -> Option<(&Explanation, Span)> {
         longest(&self.readers)
     }
 
     /// The longest time for which records waited for a reader because of a timeout, and that timeout: `session.timeout.ms=45000`.
     #[must_use]
-    pub fn longest_read_wait(&self) -> Option<(Duration, String)> {
-        let alone =
-            self.longest_read_outage().and_then(|(who, span)| Some((span.length(), who.split_once(": ")?.1)));
+    pub fn longest_read_wait(&self) -> Option<(Duration, Explanation)> {
+        let alone = self
+            .longest_read_outage()
+            .and_then(|(who, span)| Some((span.length(), who.causes.get(1)?.clone().into())));
         let groups = self.groups.values().flat_map(|group| {
-            let missed = group.takeovers.max().zip(group.session.as_deref());
+            let missed = group.takeovers.max().zip(group.session.as_ref());
             let missed = missed.filter(|(time, session)| {
                 let nanos = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
                 tribunal_results::lasted(session, nanos) || group.sessions_in_a_row().is_some()
             });
-            group.longest_standstill.zip(group.standstill_setting.as_deref()).into_iter().chain(missed)
+            group
+                .longest_standstill
+                .zip(group.standstill_setting.clone())
+                .into_iter()
+                .chain(missed.map(|(time, session)| (time, session.clone().into())))
         });
-        groups.chain(alone).max().map(|(time, setting)| (time, setting.to_owned()))
+        groups.chain(alone).max()
     }
 
     /// The fault behind an outage of writes or reads; `None` if all were over by then.

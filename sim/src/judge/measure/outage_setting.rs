@@ -19,6 +19,7 @@ use tribunal_engine::event::{Event, QuorumRole};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
+use tribunal_results::{Cause, Explanation};
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
 use tribunal_scenario::disk_fault::DiskFaultKind;
@@ -47,7 +48,7 @@ pub(super) fn of(
     run: &RunOutcome,
     partition: (&TopicPartition, &[Step<'_>]),
     outage: Span,
-) -> Option<String> {
+) -> Option<Explanation> {
     let setting = behind(plan, run, partition, outage)?;
     let is_takeover = |one: &&ClusterEvent| {
         matches!(one.what, ClusterEventKind::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }))
@@ -55,16 +56,19 @@ pub(super) fn of(
     let takeovers = during(run, outage.start, outage.end).filter(is_takeover).count();
     let is_long = outage.length() > plan.cluster.config.broker_session_timeout * 2 + REJOINS_WITHIN;
     // A controller that takes over has heard no heartbeat yet, and gives every broker a whole session.
-    Some(match setting == session_setting(plan) && is_long && takeovers > 1 {
+    Some(match setting.causes == [session_setting(plan)] && is_long && takeovers > 1 {
         true => {
-            format!("the active controller changed {takeovers} times, and {setting} started over each time")
+            let text = format!(
+                "the active controller changed {takeovers} times, and {setting} started over each time"
+            );
+            Explanation::of_events(text, session_setting(plan))
         }
         false => setting,
     })
 }
 
-fn session_setting(plan: &Plan) -> String {
-    format!("broker.session.timeout.ms={}", plan.cluster.config.broker_session_timeout.as_millis())
+fn session_setting(plan: &Plan) -> Cause {
+    Cause::setting("broker.session.timeout.ms", plan.cluster.config.broker_session_timeout.as_millis())
 }
 
 fn behind(
@@ -72,7 +76,7 @@ fn behind(
     run: &RunOutcome,
     (partition, steps): (&TopicPartition, &[Step<'_>]),
     outage: Span,
-) -> Option<String> {
+) -> Option<Explanation> {
     let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
     let writers = || plan.writers().filter(|writer| *writer.topic == partition.topic);
     let awaited = Awaited {
@@ -83,31 +87,33 @@ fn behind(
     };
     let session = plan.cluster.config.broker_session_timeout;
     if stays_without_leader(run, partition, steps, outage, session) {
-        return Some("the partition never got a leader again".to_owned());
+        return Some(Cause::events("the partition never got a leader again").into());
     }
     if let Some(fault) = refusing(plan, run, &partition.topic, outage) {
-        return Some(format!("fault {} made brokers refuse the requests", fault.name));
+        return Some(Cause::events(format!("fault {} made brokers refuse the requests", fault.name)).into());
     }
     if let Some(leader) = stalled_leader(plan, run, steps, outage) {
-        return Some(format!("the disk of broker {leader} stalled, and it stayed the leader"));
+        return Some(
+            Cause::events(format!("the disk of broker {leader} stalled, and it stayed the leader")).into(),
+        );
     }
     if let Some(cause) = cut_off_with_the_leader(plan, run, partition, steps, outage) {
-        return Some(cause);
+        return Some(cause.into());
     }
     let is_one_session = lasted(outage, session) && outage.length() <= session + REJOINS_WITHIN;
     let was_refused = is_one_session && waited_to_register(run, steps, outage, awaited.least.1);
     if was_refused || kept_out(&run.view, partition, outage, session) {
-        return Some(session_setting(plan));
+        return Some(session_setting(plan).into());
     }
     if let Some(machines) = machines(plan, run, &awaited, steps, outage) {
-        return Some(machines);
+        return Some(machines.into());
     }
     if let Some(waited) = silent_controller(run, steps, outage).filter(|_| awaited.waits_for_all) {
         let timeout = plan.cluster.config.controller_socket_timeout;
-        let setting = format!("controller.socket.timeout.ms={}", timeout.as_millis());
+        let setting = Cause::setting("controller.socket.timeout.ms", timeout.as_millis());
         return Some(match waited + GIVES_UP_WITHIN >= timeout {
-            true => setting,
-            false => format!("the leader waited for an unresponsive controller, for at most {setting}"),
+            true => setting.into(),
+            false => waited_at_most("the leader waited for an unresponsive controller,", setting),
         });
     }
     let (timeout, request) = plan.write_timeout(|writer| *writer.topic == partition.topic)?;
@@ -115,16 +121,18 @@ fn behind(
     // The moment at which clients gave up one request after another machine led.
     let gave_up = request <= outage.length() && outage.length() <= request + GIVES_UP_WITHIN;
     if silent.is_some() && gave_up {
-        return Some(format!("{timeout}={}", request.as_millis()));
+        return Some(Cause::millis((timeout, request)).into());
     }
     let backoff = plan.cluster.config.replica_fetch_backoff;
     if awaited.waits_for_all && silent.is_none() && followers_rested(steps, outage, backoff) {
-        return Some(format!("replica.fetch.backoff.ms={}", backoff.as_millis()));
+        return Some(Cause::setting("replica.fetch.backoff.ms", backoff.as_millis()).into());
     }
     let ended_by = awaited.ended_by(plan, steps, outage);
+    let was_below_minimum = ended_by.as_ref().is_some_and(|setting| setting.is_setting(awaited.least.0));
+    let ended_by = ended_by.map(Explanation::from);
     let wait = Wait { plan, run, topic, partition, steps, outage };
     let throttled = || awaited.waits_for_all.then(|| wait.throttle())?;
-    if ended_by.as_ref().is_some_and(|setting| setting.starts_with(awaited.least.0)) {
+    if was_below_minimum {
         return throttled().or_else(|| left_without_a_fault(plan, run, steps, outage)).or(ended_by);
     }
     if ended_by.is_some() {
@@ -134,45 +142,46 @@ fn behind(
         let was_away =
             || before.is_none_or(|step| too_few(&run.view, step.isr, 1, outage) >= outage.length() / 2);
         return match topic.replication == 1 && lasted(outage, session) && !was_away() {
-            true => Some(session_setting(plan)),
+            true => Some(session_setting(plan).into()),
             false => ended_by,
         };
     }
     let of_transactions = transaction_logs(plan, run, partition);
     let of_transactions = of_transactions.iter().find_map(|log| log.decides(plan, &run.view, outage));
-    if of_transactions.is_some() {
-        return of_transactions;
+    if let Some(setting) = of_transactions {
+        return Some(setting.into());
     }
     let lag = plan.cluster.config.replica_lag_time_max;
     // A leader looks at its followers twice in that time. What lasts longer has another reason.
     let fits = outage.length() <= lag + lag / 2 + HEARD_WITHIN;
     if awaited.waits_for_all && fits && silent_follower(plan, run, &partition.topic, steps, outage) {
         // It did not leave the ISR: it was back before.
-        let lag = lag.as_millis();
-        return Some(format!(
-            "the leader waited for an unresponsive follower, for at most replica.lag.time.max.ms={lag}"
-        ));
+        let lag = Cause::millis(("replica.lag.time.max.ms", lag));
+        return Some(waited_at_most("the leader waited for an unresponsive follower,", lag));
     }
     if let Some(leader) = silent {
-        let each = if outage.length() > request + GIVES_UP_WITHIN { "each time " } else { "" };
-        return Some(format!(
-            "clients waited for a response from broker {leader}, {each}for at most {timeout}={}",
-            request.as_millis()
-        ));
+        let each = if outage.length() > request + GIVES_UP_WITHIN { " each time" } else { "" };
+        let wait = format!("clients waited for a response from broker {leader},{each}");
+        return Some(waited_at_most(&wait, Cause::millis((timeout, request))));
     }
     let within = |step: &Step<'_>| outage.start < step.at && step.at <= outage.end;
     let mut pairs = steps.iter().zip(steps.iter().skip(1));
     if pairs.any(|(before, step)| within(step) && before.leader != step.leader) {
         // Another leader was there before, and clients heard of it late.
         let decides = session >= outage.length() / 2 && lasted(outage, session);
-        return decides.then(|| session_setting(plan)).or_else(throttled);
+        return decides.then(|| session_setting(plan).into()).or_else(throttled);
     }
     let mut tables = plan.producers.iter().filter(|table| table.topic == partition.topic);
     if let Some(quota) = tables.find_map(|table| table.exceeded_quota()) {
-        return Some(format!("producer_byte_rate={quota}"));
+        return Some(Cause::setting("producer_byte_rate", quota).into());
     }
     let waited = request <= outage.length() && outage.length() <= request + request / 5;
-    waited.then(|| format!("{timeout}={}", request.as_millis())).or_else(throttled)
+    waited.then(|| Cause::millis((timeout, request)).into()).or_else(throttled)
+}
+
+/// A wait that a timeout would have ended, but did not.
+fn waited_at_most(wait: &str, timeout: Cause) -> Explanation {
+    Explanation::of_events(format!("{wait} for at most {timeout}"), timeout)
 }
 
 /// `min.insync.replicas=2`, if readers of a partition waited because it had too few replicas in sync. With acks=1 writes go on then.
@@ -181,7 +190,7 @@ pub(super) fn below_minimum(
     steps: &[Step<'_>],
     partition: &TopicPartition,
     wait: Span,
-) -> Option<String> {
+) -> Option<Cause> {
     let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
     let awaited = Awaited {
         partition: partition.clone(),
@@ -189,16 +198,21 @@ pub(super) fn below_minimum(
         least: ("min.insync.replicas", topic.config.min_insync_replicas),
         waits_for_all: true,
     };
-    awaited.ended_by(plan, steps, wait).filter(|setting| setting.starts_with(awaited.least.0))
+    awaited.ended_by(plan, steps, wait).filter(|setting| setting.is_setting(awaited.least.0))
 }
 
 /// `replica.lag.time.max.ms`, if too few replicas were in sync although no fault had struck yet: it is too short for this cluster.
-fn left_without_a_fault(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Option<String> {
+fn left_without_a_fault(
+    plan: &Plan,
+    run: &RunOutcome,
+    steps: &[Step<'_>],
+    outage: Span,
+) -> Option<Explanation> {
     let has_struck = run.faults.iter().any(|fault| fault.began.is_some_and(|began| began <= outage.end));
     let mut gone = steps.iter().take_while(|step| step.at <= outage.end).flat_map(|step| &step.gone);
-    let lag = plan.cluster.config.replica_lag_time_max.as_millis();
+    let lag = Cause::millis(("replica.lag.time.max.ms", plan.cluster.config.replica_lag_time_max));
     (!has_struck && gone.any(|(_, why)| *why == Gone::Lagging))
-        .then(|| format!("followers left the ISR without a fault, after replica.lag.time.max.ms={lag}"))
+        .then(|| Explanation::of_events(format!("followers left the ISR without a fault, after {lag}"), lag))
 }
 
 /// Whether a new leader waited for much of the outage for followers that it had in its ISR. They rest after a fetch that came before it
@@ -290,7 +304,7 @@ fn machines(
     awaited: &Awaited,
     steps: &[Step<'_>],
     outage: Span,
-) -> Option<String> {
+) -> Option<Cause> {
     let most = outage.length() / 2;
     let replicas = run.view.partitions.get(&awaited.partition)?.replicas.keys();
     let replicas: Vec<NodeId> = replicas.copied().collect();
@@ -298,25 +312,25 @@ fn machines(
     let is_missing = |nodes: &[NodeId], needed: usize| too_few(&run.view, nodes, needed, outage) > most;
     // The only copy is a matter of its setting.
     if replicas.len() > 1 && is_missing(&replicas, 1) {
-        return Some("every replica was down".to_owned());
+        return Some(Cause::events("every replica was down"));
     }
     if is_missing(&controllers, controllers.len() / 2 + 1) {
         let missing = match leaderless(run, awaited, outage) > most {
             true => "no leader was elected",
             false => "an unresponsive replica stayed in the ISR",
         };
-        return Some(format!("a majority of the controllers was down, so {missing}"));
+        return Some(Cause::events(format!("a majority of the controllers was down, so {missing}")));
     }
     if replicas.len() > 1 && without_replica_in_sync(run, steps, outage) > most {
         // A broker that hangs or is cut off is fenced while it runs.
         let last = steps.iter().rfind(|step| step.at <= outage.start && !step.isr.is_empty());
         let state = if last.is_some_and(|step| is_missing(step.isr, 1)) { "down" } else { "fenced" };
-        return Some(format!("every in-sync replica was {state}"));
+        return Some(Cause::events(format!("every in-sync replica was {state}")));
     }
     let (name, least) = awaited.least;
     let least = least.min(replicas.len());
     (awaited.waits_for_all && least > 1 && is_missing(&replicas, least))
-        .then(|| format!("{name}={}", awaited.least.1))
+        .then(|| Cause::setting(name, awaited.least.1))
 }
 
 /// For how long of an outage the leader of the partition was down, or it had none.
@@ -381,7 +395,7 @@ fn cut_off_with_the_leader(
     partition: &TopicPartition,
     steps: &[Step<'_>],
     outage: Span,
-) -> Option<String> {
+) -> Option<Cause> {
     let leader = steps.iter().rfind(|step| step.at <= outage.start)?.leader?;
     let (name, writers) = (format!("broker {leader}"), writers(plan, run, &partition.topic));
     let replicas = &run.view.partitions.get(partition)?.replicas;
@@ -408,7 +422,9 @@ fn cut_off_with_the_leader(
     };
     // A leader that was down for much of the time is a cause of its own.
     too_few(&run.view, &[leader], 1, outage).is_zero().then(|| {
-        format!("the producers could reach only {name}, a leader that was cut off from the controllers{so}")
+        Cause::events(format!(
+            "the producers could reach only {name}, a leader that was cut off from the controllers{so}"
+        ))
     })
 }
 
@@ -511,18 +527,18 @@ pub(super) struct Awaited {
 
 impl Awaited {
     /// The setting that decided how long somebody waited for it; `None` if it was not this partition.
-    pub(super) fn decides(&self, plan: &Plan, view: &ClusterView, wait: Span) -> Option<String> {
+    pub(super) fn decides(&self, plan: &Plan, view: &ClusterView, wait: Span) -> Option<Cause> {
         let steps = steps(view, |one| *one == self.partition).remove(&self.partition)?;
         self.ended_by(plan, &steps, wait)
     }
 
-    fn ended_by(&self, plan: &Plan, steps: &[Step<'_>], outage: Span) -> Option<String> {
+    fn ended_by(&self, plan: &Plan, steps: &[Step<'_>], outage: Span) -> Option<Cause> {
         let cluster = &plan.cluster.config;
         // Kafka counts at most the number of replicas.
         let least = self.least.1.min(usize::try_from(self.copies.1).unwrap_or(1));
         let too_few = |step: &Step<'_>| self.waits_for_all && step.leader.is_some() && step.isr.len() < least;
-        let asks_for = format!("{}={}", self.least.0, self.least.1);
-        let only_copy = format!("{}=1", self.copies.0);
+        let asks_for = Cause::setting(self.least.0, self.least.1);
+        let only_copy = Cause::setting(self.copies.0, 1);
         let times = times_of(steps, outage).filter(|(step, _)| too_few(step));
         let below: Duration = times.map(|(_, time)| time.length()).sum();
         // A moment with too few replicas at the end of a long wait is no reason to ask for fewer.
@@ -540,7 +556,7 @@ impl Awaited {
             } else if left(Gone::Fenced) && lasted(outage, cluster.broker_session_timeout) {
                 session_setting(plan)
             } else if left(Gone::Lagging) && lasted(outage, cluster.replica_lag_time_max) {
-                format!("replica.lag.time.max.ms={}", cluster.replica_lag_time_max.as_millis())
+                Cause::setting("replica.lag.time.max.ms", cluster.replica_lag_time_max.as_millis())
             } else {
                 continue;
             };
@@ -593,7 +609,7 @@ mod tests {
             });
         }
         let wait = Span { start: Instant::from_nanos(10_000_000_000), end: millis(30_000) };
-        log.decides(&scenario("").variants[0], &view, wait)
+        log.decides(&scenario("").variants[0], &view, wait).map(|setting| setting.to_string())
     }
 
     #[test]

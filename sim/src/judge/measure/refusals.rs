@@ -3,38 +3,68 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use tribunal_engine::config::{ProducerConfig, TimestampType};
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicName;
 use tribunal_results::artifact::Refusal;
+use tribunal_results::{Cause, Explanation};
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::{ProducerPlan, config_of_writer};
 
 use super::transactions::timed_out;
-use crate::evidence::history::{Send, SendOutcome, Transaction};
+use crate::evidence::history::{Send, SendFailure, SendOutcome, Transaction};
 use crate::run::RunOutcome;
 
 /// How many sends failed, or have no known end, by reason.
-pub(super) fn measure(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, u64> {
-    let mut refusals: BTreeMap<String, u64> = BTreeMap::new();
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Refusals(BTreeMap<String, Refusal>);
+
+impl Refusals {
+    /// In alphabetical order.
+    pub fn iter(&self) -> impl Iterator<Item = &Refusal> {
+        self.0.values()
+    }
+
+    /// Adds those of another run or site.
+    pub(crate) fn add(&mut self, other: &Refusals) {
+        for one in other.iter() {
+            self.count(Explanation { text: one.why.clone(), causes: one.causes.clone() }, one.sends);
+        }
+    }
+
+    pub(crate) fn count(&mut self, Explanation { text, causes }: Explanation, sends: u64) {
+        self.0.entry(text).or_insert_with_key(|why| Refusal { why: why.clone(), causes, sends: 0 }).sends +=
+            sends;
+    }
+}
+
+pub(super) fn measure(plan: &Plan, run: &RunOutcome) -> Refusals {
+    let mut refusals = Refusals::default();
     let shared = shared_ids(plan);
     let mut transactions: Vec<&Transaction> = run.history.transactions.iter().collect();
     transactions.sort_by_key(|one| (one.producer, one.records.start));
     for (producer, send) in run.history.measured_sends() {
-        let why = match &send.outcome {
+        let failure = match &send.outcome {
             SendOutcome::Acknowledged { .. } => continue,
-            SendOutcome::Failed(why) | SendOutcome::Unknown(why) => why.as_str(),
-            SendOutcome::Pending => Refusal::UNTIL_THE_END,
+            SendOutcome::Failed(failure) | SendOutcome::Unknown(failure) => Some(failure),
+            SendOutcome::Pending => None,
         };
+        let why = failure.map_or_else(|| Cause::RunEnded.into(), SendFailure::explanation);
+        let code = failure.and_then(SendFailure::code);
         let quota = plan.producers.iter().find(|table| Some(&table.name) == producer.table.as_ref());
         if let Some(quota) = quota.and_then(ProducerPlan::exceeded_quota) {
-            let why = format!("{why} (the producer exceeds its quota, producer_byte_rate={quota})");
-            *refusals.entry(why).or_default() += 1;
+            let quota = Cause::setting("producer_byte_rate", quota);
+            refusals.count(noted(why, Some((format!("the producer exceeds its quota, {quota}"), quota))), 1);
             continue;
         }
-        let fenced = ["INVALID_PRODUCER_EPOCH", "PRODUCER_FENCED"].iter().any(|code| why.contains(code));
+        let fenced = matches!(code, Some(ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced));
         if fenced && let Some((id, clients)) = shared.get(producer.name.as_str()) {
-            let why = format!("{why} ({clients} clients share transactional.id={id} and fence each other)");
-            *refusals.entry(why).or_default() += 1;
+            let id = Cause::setting("transactional.id", id);
+            refusals.count(
+                noted(why, Some((format!("{clients} clients share {id} and fence each other"), id))),
+                1,
+            );
             continue;
         }
         let table = plan.writers().find(|table| Some(table.name) == producer.table.as_deref());
@@ -46,18 +76,29 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, u64> {
             let holds = own.producer == send.record.producer && own.records.contains(&send.record.sequence);
             timed_out(own, table.config).filter(|_| holds)
         });
-        if let Some(late) = late {
-            *refusals.entry(format!("{why} (their transactions took longer than {late})")).or_default() += 1;
-            continue;
-        }
-        let why = explained(plan, table.as_ref().map(|table| (table.topic, table.config)), send, why);
-        let why = match table.and_then(|table| given_up(table.config, send)) {
-            Some(retries) if !why.contains('(') => format!("{why} (retries={retries})"),
-            _ => why,
-        };
-        *refusals.entry(why).or_default() += 1;
+        let note = late
+            .map(|timeout| (format!("their transactions took longer than {timeout}"), timeout))
+            .or_else(|| {
+                let table = table?;
+                of_the_topic(plan, (table.topic, table.config), send, (code, &why)).or_else(|| {
+                    let retries = Cause::setting("retries", given_up(table.config, send)?);
+                    Some((retries.to_string(), retries))
+                })
+            });
+        refusals.count(noted(why, note), 1);
     }
     refusals
+}
+
+/// Words about a setting, and the setting.
+type Note = (String, Cause);
+
+fn noted(mut why: Explanation, note: Option<Note>) -> Explanation {
+    if let Some((words, setting)) = note {
+        why.text += &format!(" ({words})");
+        why.causes.push(setting);
+    }
+    why
 }
 
 /// `retries`, if a send was given up because it had been tried so often: there was time left for another try.
@@ -96,25 +137,29 @@ fn shared_ids(plan: &Plan) -> BTreeMap<String, (String, usize)> {
 }
 
 /// Some errors are a matter of a setting of the topic: that is said with them.
-fn explained(plan: &Plan, writer: Option<(&TopicName, &ProducerConfig)>, send: &Send, why: &str) -> String {
-    let Some((topic, config)) = writer else { return why.to_owned() };
-    let Some(topic) = plan.topics.iter().find(|one| one.name == *topic) else { return why.to_owned() };
+fn of_the_topic(
+    plan: &Plan,
+    (topic, config): (&TopicName, &ProducerConfig),
+    send: &Send,
+    (code, why): (Option<ErrorCode>, &Explanation),
+) -> Option<Note> {
+    let topic = plan.topics.iter().find(|one| one.name == *topic)?;
     let age_max = topic.config.log.timestamp_before_max_millis;
     // A send that an earlier attempt may have written tells that attempt's error, also when it is refused for its age.
     let is_too_old = || {
         let age = send.completed.filter(|_| send.abandoned().is_none()).map(|at| at.since(send.invoked));
         matches!(send.outcome, SendOutcome::Unknown(_))
             && topic.config.log.timestamp_type == TimestampType::CreateTime
-            && !why.contains("delivery.timeout.ms")
+            && !why.causes.iter().any(|cause| cause.is_setting("delivery.timeout.ms"))
             && given_up(config, send).is_none()
             && age.is_some_and(|age| age >= Duration::from_millis(age_max.unsigned_abs()))
     };
-    if why.contains("NOT_ENOUGH_REPLICAS") {
-        let (least, replicas) = (topic.config.min_insync_replicas, topic.replication);
-        format!("{why} (min.insync.replicas={least} of {replicas} replicas)")
-    } else if age_max < i64::MAX && (why.contains("INVALID_TIMESTAMP") || is_too_old()) {
-        format!("{why} (the records were older than message.timestamp.before.max.ms={age_max})")
-    } else {
-        why.to_owned()
+    if matches!(code, Some(ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend)) {
+        let least = Cause::setting("min.insync.replicas", topic.config.min_insync_replicas);
+        return Some((format!("{least} of {} replicas", topic.replication), least));
     }
+    (age_max < i64::MAX && (code == Some(ErrorCode::InvalidTimestamp) || is_too_old())).then(|| {
+        let limit = Cause::setting("message.timestamp.before.max.ms", age_max);
+        (format!("the records were older than {limit}"), limit)
+    })
 }

@@ -1,6 +1,7 @@
 //! Latency, outages, recovery and losses of small runs made by hand.
 
 use tribunal_engine::epoch::PartitionEpoch;
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::event::Event;
 use tribunal_engine::offset::Offset;
 use tribunal_scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
@@ -8,7 +9,7 @@ use tribunal_scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
 use super::*;
 use crate::checker::sample::Sample;
 use crate::checker::transaction::sample::TransactionSample;
-use crate::evidence::history::{DIED, SendOutcome, TransactionEnd};
+use crate::evidence::history::{SendFailure, SendOutcome, TransactionEnd};
 use crate::evidence::view::ClusterEventKind;
 use crate::sample::{FAULT, finding, millis, orders, outcome, scenario, with_finding};
 
@@ -109,7 +110,7 @@ fn transactions_are_counted_by_their_end_and_those_that_timed_out_name_the_timeo
 fn the_setting_that_decides_how_long_an_outage_lasts_is_proved_by_what_happened() {
     let mut plan = scenario("").variants[0].clone();
     let mut run = outcome(1);
-    let setting = |plan: &Plan, run: &RunOutcome| measure(plan, run).outage_setting;
+    let setting = |plan: &Plan, run: &RunOutcome| measure(plan, run).outage_setting.map(|why| why.text);
     assert_eq!(setting(&plan, &run).as_deref(), Some("broker.session.timeout.ms=9000"));
     // The same time without a fence: the leader stays, and waits for a replica that has fallen behind.
     run.view
@@ -222,12 +223,13 @@ fn a_client_that_is_fenced_waits_for_nothing_and_one_whose_record_failed_does() 
     let other = send_elsewhere(&mut run, 55);
     let given_up = &mut run.history.sends[0][50];
     (given_up.placed, given_up.outcome) =
-        (Some(other.partition), SendOutcome::Failed("PRODUCER_FENCED".to_owned()));
+        (Some(other.partition), SendOutcome::Failed(SendFailure::refused(ErrorCode::ProducerFenced)));
     let mut plan = scenario("").variants[0].clone();
     plan.topics[0].partitions = 2;
     let longest = |run: &RunOutcome| measure(&plan, run).partitions[&other].longest.map(|span| span.length());
     assert_eq!(longest(&run), Some(Duration::from_millis(5)));
-    run.history.sends[0][50].outcome = SendOutcome::Failed("NOT_ENOUGH_REPLICAS".to_owned());
+    run.history.sends[0][50].outcome =
+        SendOutcome::Failed(SendFailure::refused(ErrorCode::NotEnoughReplicas));
     assert_eq!(longest(&run), Some(Duration::from_millis(505)));
 }
 
@@ -238,7 +240,8 @@ fn a_rest_after_a_failure_is_no_outage_if_the_next_send_gets_through() {
         let mut run = outcome(1);
         let other = send_elsewhere(&mut run, 250);
         let failed = &mut run.history.sends[0][50];
-        (failed.placed, failed.outcome) = (Some(other.partition), SendOutcome::Failed("too late".to_owned()));
+        (failed.placed, failed.outcome) =
+            (Some(other.partition), SendOutcome::Failed(SendFailure::unanswered()));
         let next = &mut run.history.sends[0][250];
         next.completed = Some(next.intended.after(Duration::from_millis(takes)));
         let mut plan = scenario("").variants[0].clone();
@@ -253,7 +256,7 @@ fn a_rest_after_a_failure_is_no_outage_if_the_next_send_gets_through() {
 fn a_send_that_fails_was_wanted_by_its_own_partition_only() {
     let mut run = outcome(1);
     let other = send_elsewhere(&mut run, 58);
-    run.history.sends[0][50].outcome = SendOutcome::Failed("too late".to_owned());
+    run.history.sends[0][50].outcome = SendOutcome::Failed(SendFailure::unanswered());
     let mut plan = scenario("").variants[0].clone();
     plan.topics[0].partitions = 2;
     let longest = |run: &RunOutcome| measure(&plan, run).partitions[&other].longest.map(|span| span.length());
@@ -299,7 +302,7 @@ fn a_producer_that_is_switched_off_does_not_wait() {
     let sends = &mut run.history.sends[0];
     sends.retain(|send| !(millis(11_000)..millis(17_200)).contains(&send.intended));
     let last = sends.iter_mut().rfind(|send| send.intended < millis(11_000)).expect("before the fault");
-    (last.completed, last.outcome) = (Some(millis(11_000)), SendOutcome::Unknown(DIED.to_owned()));
+    (last.completed, last.outcome) = (Some(millis(11_000)), SendOutcome::Unknown(SendFailure::ClientDied));
     let measured = measured(&run);
     assert_eq!(measured.rto(FAULT), Some(Duration::from_millis(5)));
     assert_eq!(measured.longest_outage().map(|(_, span)| span.length()), Some(Duration::from_millis(5)));
@@ -311,7 +314,7 @@ fn a_record_that_is_refused_for_itself_is_no_outage() {
     let sends = &mut run.history.sends[0];
     sends.retain(|send| send.intended < millis(10_000) || send.intended >= millis(17_200));
     let last = sends.iter_mut().rfind(|send| send.intended < millis(10_000)).expect("before the fault");
-    last.outcome = SendOutcome::Failed("MESSAGE_TOO_LARGE".to_owned());
+    last.outcome = SendOutcome::Failed(SendFailure::refused(ErrorCode::MessageTooLarge));
     assert_eq!(
         measured(&run).longest_outage().map(|(_, span)| span.length()),
         Some(Duration::from_millis(5))
@@ -321,7 +324,11 @@ fn a_record_that_is_refused_for_itself_is_no_outage() {
 #[test]
 fn a_reader_that_is_faster_than_the_answer_to_the_producer_waits_for_nothing() {
     let mut run = outcome(1);
-    let longest = |run: &RunOutcome| measured(run).readers["audit"].longest.map(|span| span.length());
+    let longest = |run: &RunOutcome| {
+        measured(run).readers[&tribunal_results::Cause::Consumer { name: "audit".to_owned() }.into()]
+            .longest
+            .map(|span| span.length())
+    };
     assert_eq!(longest(&run), Some(Duration::from_millis(20)));
     for (read, send) in run.history.readers[0].reads.iter_mut().zip(&run.history.sends[0]) {
         read.at = Instant::from_nanos(send.completed.expect("acknowledged").as_nanos() - 1);
@@ -383,8 +390,8 @@ fn what_never_happened_is_not_known() {
 #[test]
 fn records_are_counted_by_how_they_ended() {
     let mut run = outcome(1);
-    run.history.sends[0][0].outcome = SendOutcome::Failed("refused".to_owned());
-    run.history.sends[0][1].outcome = SendOutcome::Unknown("timed out".to_owned());
+    run.history.sends[0][0].outcome = SendOutcome::Failed(SendFailure::unanswered());
+    run.history.sends[0][1].outcome = SendOutcome::Unknown(SendFailure::unanswered());
     run.history.sends[0][2].outcome = SendOutcome::Pending;
     let counts = measured(&run).counts;
     assert_eq!((counts.sent, counts.acked, counts.failed, counts.unknown), (300, 297, 1, 2));

@@ -5,6 +5,7 @@ use std::time::Duration;
 use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED, is_listed};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_results::{Cause, Explanation};
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::TopicPlan;
 
@@ -29,13 +30,13 @@ pub(super) struct Wait<'a> {
 
 impl Wait<'_> {
     /// The throttled rates behind it, if there are any.
-    pub(super) fn throttle(&self) -> Option<String> {
+    pub(super) fn throttle(&self) -> Option<Explanation> {
         self.topic.is_throttled().then(|| self.of_copying().or_else(|| self.of_new_epoch()))?
     }
 
     /// The throttled rates at which a replica that was running again needed at least half of an outage for what it had missed. Writes wait
     /// for it if too few others are in sync, and also while it was in sync less than `replica.lag.time.max.ms` ago.
-    fn of_copying(&self) -> Option<String> {
+    fn of_copying(&self) -> Option<Explanation> {
         let Wait { plan, run, topic, partition, steps, outage } = *self;
         let before = &steps[..steps.partition_point(|step| step.at <= outage.start.after(UNDER_WAY))];
         let replicas = run.view.partitions.get(partition)?.replicas.keys();
@@ -54,14 +55,16 @@ impl Wait<'_> {
         let slow = sides
             .into_iter()
             .filter(|(list, _, rate)| topic.properties.contains_key(*list) && is_slow(*rate));
-        let slow: Vec<String> =
-            slow.map(|(_, side, rate)| format!("{side}.replication.throttled.rate={rate}")).collect();
-        (!slow.is_empty()).then(|| slow.join(" with "))
+        let causes: Vec<Cause> = slow
+            .map(|(_, side, rate)| Cause::setting(format!("{side}.replication.throttled.rate"), rate))
+            .collect();
+        let text = causes.iter().map(Cause::to_string).collect::<Vec<_>>().join(" with ");
+        (!causes.is_empty()).then_some(Explanation { text, causes })
     }
 
     /// The followers' throttled rate, if an outage began with an election while one of them copied more than that allows. What a follower in
     /// sync copies counts against the rate, and in a new epoch it counts as behind until its first fetch: so it waits for the rate to fall.
-    fn of_new_epoch(&self) -> Option<String> {
+    fn of_new_epoch(&self) -> Option<Explanation> {
         let Wait { plan, run, topic, partition, steps, outage } = *self;
         let is_at_start =
             |step: &&Step<'_>| step.at.since(outage.start).max(outage.start.since(step.at)) <= AT_ONCE;
@@ -84,7 +87,7 @@ impl Wait<'_> {
         let waited =
             election.isr.iter().any(|replica| copies(*replica, partition) && is_over_its_rate(*replica));
         (waited && outage.length() <= window + AT_ONCE * 2)
-            .then(|| format!("follower.replication.throttled.rate={}", throttle.follower_rate))
+            .then(|| Cause::setting("follower.replication.throttled.rate", throttle.follower_rate).into())
     }
 
     /// The bytes of the acknowledged records that `counts` chooses by their partition and the moment they were sent.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::config::ProducerConfig;
+use tribunal_results::Cause;
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::ProducerPlan;
 
@@ -113,11 +114,11 @@ fn beyond_chance(due: u64, sent: u64) -> u64 {
 }
 
 /// The setting that a transaction exceeded: its coordinator aborts one that takes longer than its producer allows.
-pub(super) fn timed_out(transaction: &Transaction, config: &ProducerConfig) -> Option<String> {
+pub(super) fn timed_out(transaction: &Transaction, config: &ProducerConfig) -> Option<Cause> {
     let ended = transaction.asked.or(transaction.ended)?;
     let timeout = config.transaction_timeout;
     (ended.since(transaction.began) >= timeout)
-        .then(|| format!("transaction.timeout.ms={}", timeout.as_millis()))
+        .then(|| Cause::setting("transaction.timeout.ms", timeout.as_millis()))
 }
 
 #[cfg(test)]

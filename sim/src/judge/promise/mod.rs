@@ -14,12 +14,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use tribunal_results::Cause;
 use tribunal_scenario::{Guarantee, Plan};
 
 pub(crate) use crate::checker::no_acked_record_lost::risks;
-use crate::checker::{self, Excuse, Finding, FinishedRun};
+use crate::checker::{self, AllowedBy, Finding, FinishedRun};
 use crate::ledger::EntryId;
-pub(crate) use crate::ledger::TOO_SOON;
 use crate::run::RunOutcome;
 
 /// The answer for one guarantee in one run.
@@ -30,12 +30,7 @@ pub enum Verdict {
     /// It was violated although the configuration promises it.
     Broken,
     /// It was violated, and the configuration allows that.
-    Allowed {
-        /// The setting that allows it: `acks=1`. Several are joined by `, `.
-        setting: String,
-        /// Why, in a sentence for each setting.
-        sentence: String,
-    },
+    Allowed(AllowedBy),
     /// The run was too short to tell, or logs could not be read at the end.
     Undecided {
         /// What was still pending, and which key of the scenario to raise; or which log.
@@ -48,13 +43,24 @@ pub enum Verdict {
     },
 }
 
+impl Verdict {
+    /// What allows the violation; empty for other verdicts.
+    #[must_use]
+    pub fn causes(&self) -> &[Cause] {
+        match self {
+            Verdict::Allowed(by) => &by.causes,
+            _ => &[],
+        }
+    }
+}
+
 /// What one finding of a run means.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Judgement<'a> {
     /// What was found.
     pub finding: &'a Finding,
     /// For each violation the rule that allows it; `None` where none does.
-    pub excuses: Vec<Option<Excuse>>,
+    pub allowed_by: Vec<Option<AllowedBy>>,
     /// For each violation the entry of the ledger that it follows from, if it is allowed as a consequence.
     pub follows_from: Vec<Option<EntryId>>,
     /// What they come to.
@@ -84,35 +90,30 @@ pub fn judge(plan: &Plan, run: &RunOutcome, finding: &Finding) -> Verdict {
 fn judgement<'a>(finished: &FinishedRun<'_>, run: &RunOutcome, finding: &'a Finding) -> Judgement<'a> {
     let checker = checker::of(finding.guarantee);
     let allowances = finding.violations.iter().map(|violation| checker.allowance(finished, violation));
-    let (excuses, follows_from): (Vec<Option<Excuse>>, _) =
-        allowances.map(|one| one.map_or((None, None), |one| (Some(one.excuse), one.follows_from))).unzip();
-    let verdict = match excuses.is_empty() {
+    let (allowed_by, follows_from): (Vec<Option<AllowedBy>>, _) = allowances
+        .map(|one| one.map_or((None, None), |one| (Some(one.allowed_by), one.follows_from)))
+        .unzip();
+    let verdict = match allowed_by.is_empty() {
         true => clean(finished, run, finding),
-        false => sum_up(&excuses),
+        false => sum_up(&allowed_by),
     };
-    Judgement { finding, excuses, follows_from, verdict }
+    Judgement { finding, allowed_by, follows_from, verdict }
 }
 
-fn sum_up(excuses: &[Option<Excuse>]) -> Verdict {
-    let mut reasons: BTreeMap<&Excuse, usize> = BTreeMap::new();
-    for excuse in excuses {
-        match excuse {
-            Some(excuse) => *reasons.entry(excuse).or_default() += 1,
+fn sum_up(allowed_by: &[Option<AllowedBy>]) -> Verdict {
+    let mut reasons: BTreeMap<&AllowedBy, usize> = BTreeMap::new();
+    for one in allowed_by {
+        match one {
+            Some(one) => *reasons.entry(one).or_default() += 1,
             None => return Verdict::Broken,
         }
     }
     // The reason with the most cases first.
-    let mut reasons: Vec<(&Excuse, usize)> = reasons.into_iter().collect();
+    let mut reasons: Vec<(&AllowedBy, usize)> = reasons.into_iter().collect();
     reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-    let mut settings: Vec<&str> = Vec::new();
-    // A case may need several settings.
-    for setting in reasons.iter().flat_map(|(excuse, _)| excuse.setting.split(", ")) {
-        if !settings.contains(&setting) {
-            settings.push(setting);
-        }
-    }
-    let sentences: Vec<&str> = reasons.iter().map(|(excuse, _)| excuse.sentence.as_str()).collect();
-    Verdict::Allowed { setting: settings.join(", "), sentence: sentences.join(" ") }
+    let causes = Cause::distinct(reasons.iter().flat_map(|(allowed_by, _)| &allowed_by.causes));
+    let sentences: Vec<&str> = reasons.iter().map(|(allowed_by, _)| allowed_by.sentence.as_str()).collect();
+    Verdict::Allowed(AllowedBy { causes, sentence: sentences.join(" ") })
 }
 
 /// A fault of disks that changed no operation tests nothing, and it is what the scenario wanted to test. Of one that fires many

@@ -24,9 +24,9 @@ fn verdict(sample: &Sample, guarantee: Guarantee) -> Verdict {
     judge(&sample.plan, &run, run.finding(guarantee).expect("every guarantee has a finding"))
 }
 
-fn setting(verdict: &Verdict) -> &str {
+fn setting(verdict: &Verdict) -> String {
     match verdict {
-        Verdict::Allowed { setting, .. } => setting,
+        Verdict::Allowed(by) => by.listed(),
         other => panic!("not allowed but {other:?}"),
     }
 }
@@ -389,7 +389,7 @@ fn rot_excuses_replicas_that_differ_and_a_cluster_that_does_not_come_back() {
         sample.plan.run.settle = sample.plan.recovery_time();
         sample.recovery = Recovery::Pending(vec![Pending::NoLeader(sample.partition.clone())]);
         for verdict in [differ, verdict(&sample, Guarantee::Recovers)] {
-            assert_eq!(matches!(verdict, Verdict::Allowed { .. }), allowed, "{action} {verdict:?}");
+            assert_eq!(matches!(verdict, Verdict::Allowed(_)), allowed, "{action} {verdict:?}");
         }
     }
 }

@@ -10,7 +10,7 @@ use tribunal_scenario::action::Action;
 
 use super::Watched;
 use super::quiet::{Quiet, recovery, recovery_of_clients};
-use crate::evidence::history::{Send, SendOutcome, WAITED};
+use crate::evidence::history::{Send, SendOutcome};
 use crate::judge::measure::{Availability, Span};
 use crate::judge::state::State;
 
@@ -173,7 +173,8 @@ pub(super) fn unknown_outcome(site: &Watched<'_>) -> Option<String> {
         sends.iter().find_map(|send| {
             let SendOutcome::Unknown(why) = &send.outcome else { return None };
             // A send that waited for earlier ones shows only that its producer is overloaded.
-            let completed = send.completed.filter(|_| send.abandoned().is_none() && why != WAITED)?;
+            let completed = send.completed.filter(|_| send.abandoned().is_none() && !why.only_waited())?;
+            let why = why.explanation();
             let is_in = |quiet: &Quiet| {
                 quiet.is_whole && quiet.has_settled(send.invoked, patience) && completed < quiet.span.end
             };

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::event::{ElectionReason, Event, TruncationReason};
 use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::batches;
 
 use super::*;
-use crate::evidence::history::{Send, SendOutcome};
+use crate::evidence::history::{Send, SendFailure, SendOutcome};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, Rebalance};
 use crate::judge::measure::{Span, measure};
 use crate::sample::orders;
@@ -82,8 +83,9 @@ impl Case {
     }
 
     fn fail_sends(&mut self, from: u64, to: u64) {
-        self.sends(from, to)
-            .for_each(|send| send.outcome = SendOutcome::Failed("NOT_ENOUGH_REPLICAS".to_owned()));
+        self.sends(from, to).for_each(|send| {
+            send.outcome = SendOutcome::Failed(SendFailure::refused(ErrorCode::NotEnoughReplicas));
+        });
     }
 
     fn reported_with(&self, measured: &Measured) -> Vec<&'static str> {
@@ -150,7 +152,8 @@ fn a_replica_that_does_not_rejoin_stalls() {
 fn an_unknown_outcome_needs_a_fault() {
     let mut case = Case::new();
     for (from, reported) in [(6, NOTHING.as_slice()), (40, &["unknown-outcome"])] {
-        case.sends(from, 50).next().expect("a send").outcome = SendOutcome::Unknown("timed out".to_owned());
+        case.sends(from, 50).next().expect("a send").outcome =
+            SendOutcome::Unknown(SendFailure::unanswered());
         assert_eq!(case.reported(), reported);
     }
 }

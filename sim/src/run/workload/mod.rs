@@ -41,7 +41,7 @@ use tribunal_scenario::Plan;
 use tribunal_scenario::plan::TopicPlan;
 pub(super) use unlimited::fault_without_load;
 
-use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Send, SendOutcome};
+use crate::evidence::history::{History, ProducerInfo, Reader, RecordId, Send, SendFailure, SendOutcome};
 use crate::run::cluster::{Cluster, Sampler};
 
 /// What all clients of a run share: the history they write, and when to stop.
@@ -265,7 +265,7 @@ impl Load {
         let mut abandoned = 0;
         for send in sends.filter(|send| send.completed.is_none()) {
             send.completed = Some(now);
-            send.outcome = SendOutcome::Unknown(DIED.to_owned());
+            send.outcome = SendOutcome::Unknown(SendFailure::ClientDied);
             abandoned += 1;
         }
         self.counts.completed.set(self.counts.completed.get() + abandoned);

@@ -9,9 +9,7 @@ use std::rc::Rc;
 use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use futures_util::{FutureExt, select_biased};
-use tribunal_engine::client::{
-    BeginError, ClientError, ConnectionError, Outcome, Producer, RecordMetadata, Transaction,
-};
+use tribunal_engine::client::{BeginError, ClientError, Outcome, Producer, RecordMetadata, Transaction};
 use tribunal_engine::config::{ProducerConfig, librdkafka};
 use tribunal_engine::driver::{Clock, Platform};
 use tribunal_engine::id::Endpoint;
@@ -28,7 +26,7 @@ use super::outgoing::Outgoing;
 use super::transactions::{Draft, RESTART};
 use super::unlimited::BURST;
 use super::{Load, Members};
-use crate::evidence::history::{OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, RecordId, SendOutcome, WAITED};
+use crate::evidence::history::{ProducerInfo, RecordId, SendFailure, SendOutcome};
 use crate::run::cluster::Cluster;
 
 /// What a client does, the same after each of its boots.
@@ -380,7 +378,7 @@ pub(super) fn told<F: Future<Output = Outcome<RecordMetadata>>>(
     sent.map(move |outcome| match outcome {
         // The error has the limit, and not its name.
         Outcome::Failed(ClientError::RecordTooLarge { bytes_max, .. }) if bytes_max == buffer => {
-            (record, SendOutcome::Failed(format!("{OVER_BUFFER}={buffer}")))
+            (record, SendOutcome::Failed(SendFailure::OverBuffer(buffer)))
         }
         outcome => (record, outcome_of(outcome)),
     })
@@ -389,60 +387,7 @@ pub(super) fn told<F: Future<Output = Outcome<RecordMetadata>>>(
 pub(super) fn outcome_of(outcome: Outcome<RecordMetadata>) -> SendOutcome {
     match outcome {
         Outcome::Ok(RecordMetadata { partition, offset }) => SendOutcome::Acknowledged { partition, offset },
-        Outcome::Failed(error) => SendOutcome::Failed(reason(&error)),
-        Outcome::Unknown(error) => SendOutcome::Unknown(reason(&error)),
-    }
-}
-
-/// What a client lacked that tried again and again.
-fn unanswered(why: &ConnectionError) -> &'static str {
-    match why {
-        ConnectionError::Connect(_) | ConnectionError::ConnectTimeout => "no connection to the broker",
-        _ => "no response from the broker",
-    }
-}
-
-/// Why a send failed, in the same words for all that failed alike, with the setting that ended it.
-fn reason(error: &ClientError) -> String {
-    match error {
-        ClientError::DeliveryTimeout { last: Some(last), .. } => match &**last {
-            ClientError::Connection(why) => format!("{} within delivery.timeout.ms", unanswered(why)),
-            last => format!("{} until delivery.timeout.ms expired", reason(last)),
-        },
-        ClientError::DeliveryTimeout { last: None, .. } => WAITED.to_owned(),
-        ClientError::Blocked(_) => "max.block.ms expired: no metadata, or buffer.memory is full".to_owned(),
-        ClientError::RecordTooLarge { bytes_max, .. } => {
-            format!("{OVER_REQUEST_SIZE}={bytes_max}")
-        }
-        other => other.to_string(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tribunal_engine::error::ErrorCode;
-
-    use super::*;
-
-    #[test]
-    fn a_record_that_ran_out_of_time_says_what_its_client_lacked() {
-        let given_up = |last: ClientError| {
-            reason(&ClientError::DeliveryTimeout {
-                after: Duration::from_secs(120),
-                last: Some(Box::new(last)),
-            })
-        };
-        assert_eq!(
-            given_up(ClientError::Connection(ConnectionError::ConnectTimeout)),
-            "no connection to the broker within delivery.timeout.ms"
-        );
-        assert_eq!(
-            given_up(ClientError::Connection(ConnectionError::Disconnected)),
-            "no response from the broker within delivery.timeout.ms"
-        );
-        assert_eq!(
-            given_up(ClientError::Broker(ErrorCode::NotEnoughReplicas)),
-            "NOT_ENOUGH_REPLICAS until delivery.timeout.ms expired"
-        );
+        Outcome::Failed(error) => SendOutcome::Failed(SendFailure::Error(error)),
+        Outcome::Unknown(error) => SendOutcome::Unknown(SendFailure::Error(error)),
     }
 }

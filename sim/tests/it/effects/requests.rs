@@ -1,5 +1,6 @@
 //! `refuse`, `delay` and `drop-response`.
 
+use tribunal_engine::error::ErrorCode;
 use tribunal_results::artifact::Outcome;
 use tribunal_results::headline;
 use tribunal_sim::evidence::history::SendOutcome;
@@ -21,7 +22,7 @@ fn a_refused_request_gets_the_error_and_writes_nothing() {
         with(&[&without_retries()], r#"action = "refuse", api = "Produce", error = "NOT_ENOUGH_REPLICAS""#);
     for send in ran.sends(2.0..3.9) {
         assert!(
-            matches!(&send.outcome, SendOutcome::Failed(why) if why.contains("NOT_ENOUGH_REPLICAS")),
+            matches!(&send.outcome, SendOutcome::Failed(why) if why.code() == Some(ErrorCode::NotEnoughReplicas)),
             "{send:?}"
         );
     }

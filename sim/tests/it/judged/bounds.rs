@@ -2,7 +2,7 @@
 
 use tribunal_results::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
 use tribunal_results::artifact::{ExpectationStatus, RunArtifact};
-use tribunal_results::headline;
+use tribunal_results::{Word, headline};
 
 use super::{assert_says, judged};
 
@@ -106,7 +106,7 @@ fn what_holds_in_other_partitions_says_nothing_of_one_that_cannot_be_read() {
     ];
     let artifact = bounded(&bounds, rot, &single, &[1]);
     assert_eq!(statuses(&artifact), [Inconclusive; 3]);
-    assert_eq!(headline(&artifact).word, "UNDECIDED");
+    assert_eq!(headline(&artifact).word, Word::Undecided);
     assert_says(&headline(&artifact).sentence, "orders/1 could not be read at the end");
 }
 

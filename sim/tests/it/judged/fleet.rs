@@ -1,5 +1,7 @@
 //! Faults that strike many clients.
 
+use tribunal_results::Word;
+
 use super::*;
 
 pub(super) fn fleet(faults: &str, changes: &[(&str, &str)]) -> RunArtifact {
@@ -72,7 +74,7 @@ expect = [{ that = "happens stopped-time(billing) > 15%" }, { that = "stopped-ti
 fn clients_that_die_do_not_make_the_cluster_unavailable() {
     let faults = r#"fault.gone = { at = "3s", action = "crash", target = "producer shop" }"#;
     let said = headline(&fleet(faults, &[("20s", "4s")]));
-    assert_eq!(said.word, "HELD");
+    assert_eq!(said.word, Word::Held);
     assert_says(&said.cause, "had an unknown outcome: the client died.");
 }
 

@@ -2,7 +2,7 @@
 
 use tribunal_results::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
 use tribunal_results::artifact::RunArtifact;
-use tribunal_results::headline;
+use tribunal_results::{Word, headline};
 
 use super::assert_says;
 use super::bounds::{ALONE, bounded, statuses};
@@ -40,7 +40,7 @@ fn a_run_waits_for_records_with_acks_0_that_have_heaped_up_in_a_connection() {
 #[test]
 fn a_variant_whose_losses_are_not_known_is_not_recommended() {
     let headline = headline(&overloaded(&[], r#"matrix.acks = ["0", "all"]"#, &over_quota("${acks}"), "3s"));
-    assert_eq!(headline.word, "UNAVAILABLE");
+    assert_eq!(headline.word, Word::Unavailable);
     assert_says(&headline.also, "with acks=0 it is unknown whether acknowledged records were lost");
 }
 

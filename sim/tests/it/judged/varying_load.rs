@@ -5,7 +5,7 @@ use std::time::Duration;
 use tribunal_reports::render;
 use tribunal_results::artifact::ExpectationStatus::{Inconclusive, Met, NotMet};
 use tribunal_results::artifact::{Backlog, RunArtifact};
-use tribunal_results::headline;
+use tribunal_results::{Word, headline};
 use tribunal_scenario::parse;
 use tribunal_sim::run::RunOutcome;
 
@@ -60,7 +60,7 @@ fn a_peak_of_one_minute_leaves_1200_records_that_are_gone_two_minutes_later() {
     assert!((1_100..=1_300).contains(&found.peak_lag) && (105..=135).contains(&seconds), "{found:?}");
     assert_eq!(Some(found.peak_lag), artifact.variants[0].figures.groups[0].max_lag);
     let said = headline(&artifact);
-    assert_eq!(said.word, "HELD");
+    assert_eq!(said.word, Word::Held);
     let time = tribunal_results::format::duration(found.catch_up_ns.unwrap_or(0));
     let sentence = format!(
         "The lag of group labels peaked at {} records, and the backlog was gone {time} after the peak (worst of 2 runs).",

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use tribunal_scenario::{Diagnostic, Diagnostics, codes};
+use tribunal_scenario::{Diagnostic, Diagnostics};
 use tribunal_sim::campaign::verdict::Exit;
 
 use super::starter::{FORMS, Files, starter};
@@ -92,7 +92,7 @@ pub(super) fn read(files: &Files, streams: &mut Streams<'_>) -> io::Result<Optio
     };
     let (idle, others): (Vec<Diagnostic>, Vec<Diagnostic>) = warnings.iter().cloned().partition(is_idle);
     super::said(Ok((scenario.clone(), others)), streams)?;
-    let names: Vec<&str> = idle.iter().flat_map(settings_named).collect();
+    let names: Vec<&String> = idle.iter().flat_map(|warning| &warning.unused_settings).collect();
     if let [first, rest @ ..] = names.as_slice() {
         let others = match rest.len() {
             0 => String::new(),
@@ -110,15 +110,7 @@ pub(super) fn read(files: &Files, streams: &mut Streams<'_>) -> io::Result<Optio
 
 /// Files that people have are full of addresses and serializers: that they do nothing here is one line.
 fn is_idle(warning: &Diagnostic) -> bool {
-    warning.code == codes::NO_EFFECT.id && warning.message.ends_with("in the simulator")
-}
-
-/// The settings that a warning of this kind is about.
-fn settings_named(warning: &Diagnostic) -> Vec<&str> {
-    match &warning.help {
-        Some(names) => names.split(", ").collect(),
-        None => warning.message.split('`').nth(1).into_iter().collect(),
-    }
+    !warning.unused_settings.is_empty()
 }
 
 fn loaded(text: &str) -> Result<Loaded, Diagnostics> {

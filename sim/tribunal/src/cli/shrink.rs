@@ -139,10 +139,12 @@ fn name_of(scenario: &Scenario, text: &str) -> io::Result<String> {
 fn case(which: &Which, opened: &Opened, wanted: Option<&str>) -> io::Result<(usize, Vec<u64>)> {
     let scenario = &opened.loaded.0;
     let named = opened.artifact.as_ref().and_then(|artifact| {
-        let failed = artifact
-            .expectations
-            .iter()
-            .find(|it| it.case.is_some() && wanted.is_some_and(|name| it.text.contains(name)));
+        let failed = artifact.expectations.iter().find(|it| {
+            it.case.is_some()
+                && wanted.is_some_and(|name| {
+                    it.promise().map_or_else(|| it.text.contains(name), |promise| promise == name)
+                })
+        });
         let failed = failed.and_then(|it| it.case.clone()).map(|case| (case.variant, case.seed));
         failed.or_else(|| report::first_failure(artifact))
     });

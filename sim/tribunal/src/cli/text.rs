@@ -236,9 +236,8 @@ impl Page<'_> {
         }
         if again {
             let headline = headline(self.artifact);
-            let recommended = headline.sentence.strip_prefix("Use ").and_then(|rest| rest.split_once(": "));
-            let short = match recommended {
-                Some((variant, _)) => format!("use {variant}"),
+            let short = match &headline.recommended {
+                Some(variant) => format!("use {variant}"),
                 None => format!("{} {}, explained at the top", headline.glyph, headline.word),
             };
             drawn.push_str(&format!("verdict  {}\n", hanging(&short, 9, style.width)));
@@ -384,6 +383,7 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         .into_iter()
         .chain(Variant::connector_rows(&artifact.variants))
         .chain(Variant::site_rows(&artifact.variants))
+        .map(|row| (row.title(), row.cells))
         .chain(between_racks)
     {
         let place =

@@ -42,7 +42,7 @@ pub(super) fn of(
         .or_else(|| violation(run, judgements.iter().find(|one| one.verdict == Verdict::Broken)?))
         .or_else(|| each_group().find_map(|(index, group)| duplicate(index, group)))
         .or_else(|| {
-            violation(run, judgements.iter().find(|one| matches!(one.verdict, Verdict::Allowed { .. }))?)
+            violation(run, judgements.iter().find(|one| matches!(one.verdict, Verdict::Allowed(_)))?)
         });
     let first_fault = || {
         let at = run.faults.iter().filter_map(|fault| fault.began).min()?;

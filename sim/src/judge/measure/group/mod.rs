@@ -32,6 +32,7 @@ pub use capacity::Overload;
 use serde::{Deserialize, Serialize};
 pub(super) use standstill::held_up_by_a_transaction;
 use tribunal_engine::time::Instant;
+use tribunal_results::{Cause, Explanation};
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::Commit;
 
@@ -109,10 +110,10 @@ pub struct GroupFigures {
     /// The longest time in which there was something to read, a member's process ran, and the group got no further.
     pub longest_standstill: Option<Duration>,
     /// The timeout that decided how long that was: `session.timeout.ms=45000`.
-    pub standstill_setting: Option<String>,
+    pub standstill_setting: Option<Explanation>,
     /// What says how long a dead member is missed, if one was: `session.timeout.ms=45000`.
     #[serde(default)]
-    pub session: Option<String>,
+    pub session: Option<Cause>,
     /// Bytes a second that each broker gives to each member.
     #[serde(default)]
     pub quota: Option<u64>,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
-use tribunal_results::lasted;
+use tribunal_results::{Cause, Explanation, lasted};
 use tribunal_scenario::plan::{Commit, ConsumerPlan};
 
 use super::GroupFigures;
@@ -29,7 +29,7 @@ pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut Gr
     if let Some((time, setting)) = withheld(group, run).max(open_offsets)
         && Some(time) > figures.longest_standstill
     {
-        (figures.longest_standstill, figures.standstill_setting) = (Some(time), Some(setting));
+        (figures.longest_standstill, figures.standstill_setting) = (Some(time), Some(setting.into()));
     }
 }
 
@@ -37,13 +37,13 @@ pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut Gr
 fn of_the_whole(
     group: &Group<'_>,
     run: &FinishedRun<'_>,
-    open_offsets: Option<&(Duration, String)>,
+    open_offsets: Option<&(Duration, Cause)>,
     figures: &mut GroupFigures,
 ) {
     let session = session(group, run.plan);
     // A static member may be back before it is missed: then its session has decided nothing.
     let expired = session.filter(|_| missed(group).next().is_some());
-    figures.session = expired.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
+    figures.session = expired.map(Cause::millis);
     let lag = Lag::waiting(group, true);
     let spans =
         gaps(group, &lag, run.end, true).into_iter().map(|gap| Span { start: gap.from, end: gap.until });
@@ -86,15 +86,15 @@ fn of_the_whole(
         (waited >= half.max(timeout / 2)).then_some((name, timeout))
     });
     figures.longest_standstill = Some(longest.length());
-    let cause = cause.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
-    let open_offsets = || open_offsets.filter(|(time, _)| *time >= half).map(|(_, it)| it.clone());
+    let cause = cause.map(Cause::millis).map(Explanation::from);
+    let open_offsets = || open_offsets.filter(|(time, _)| *time >= half).map(|(_, it)| it.clone().into());
     figures.standstill_setting =
         cause.or_else(|| waited_for_its_offsets(group, run, longest)).or_else(open_offsets);
 }
 
 /// The longest time for which brokers kept an acknowledged record from the group because too few replicas were in sync, and the
 /// setting. Its lag does not show that: the high watermark stands still, too.
-fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, String)> {
+fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, Cause)> {
     let readable = |partition| {
         Some((partition, Progress::of(run.view.partitions.get(partition)?.readable.iter().copied())))
     };
@@ -112,7 +112,7 @@ fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, Strin
 
 /// The longest time for which a new owner could not read because a member had left offsets in an open transaction, and the
 /// setting. The coordinator tells no committed offset until that ends. If other partitions go on, the group shows no gap.
-fn behind_open_offsets(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, String)> {
+fn behind_open_offsets(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, Cause)> {
     if group.table.group.as_ref()?.commit != Commit::InTransaction {
         return None;
     }
@@ -138,8 +138,7 @@ fn behind_open_offsets(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Dura
         due.any(|due| wait.start < due && due <= wait.end && wait.end <= due.after(looks + WIND_UP))
     };
     let longest = waits.filter(ends_with_a_timeout).map(|wait| wait.length()).max()?;
-    let (name, value) = ends_a_transaction(run, timeout);
-    Some((longest, format!("{name}={}", value.as_millis())))
+    Some((longest, Cause::millis(ends_a_transaction(run, timeout))))
 }
 
 /// The setting that decides how long a transaction with this timeout stays open if nobody ends it.
@@ -181,7 +180,7 @@ pub(in crate::judge::measure) fn held_up_by_a_transaction(
 }
 
 /// The setting that kept the group from committing: its offsets are records of a partition, too.
-fn waited_for_its_offsets(group: &Group<'_>, run: &FinishedRun<'_>, time: Span) -> Option<String> {
+fn waited_for_its_offsets(group: &Group<'_>, run: &FinishedRun<'_>, time: Span) -> Option<Explanation> {
     let cluster = &run.plan.cluster.config;
     let offsets = Awaited {
         partition: TopicPartition {
@@ -189,15 +188,16 @@ fn waited_for_its_offsets(group: &Group<'_>, run: &FinishedRun<'_>, time: Span) 
             partition: group.view.and_then(|view| view.home)?,
         },
         copies: ("offsets.topic.replication.factor", cluster.group.offsets_topic_replication_factor),
-        least: ("the brokers' min.insync.replicas", cluster.topic_defaults.min_insync_replicas),
+        least: ("min.insync.replicas", cluster.topic_defaults.min_insync_replicas),
         waits_for_all: true,
     };
+    let setting = offsets.decides(run.plan, run.view, time)?;
+    if setting.is_setting(offsets.least.0) {
+        return Some(Explanation::of_events(format!("the brokers' {setting}"), setting));
+    }
     // A timeout that ended shortly before does not explain a much longer time.
-    let fits = |setting: &String| {
-        !setting.contains(".ms=")
-            || lasted(setting, u64::try_from(time.length().as_nanos()).unwrap_or(u64::MAX))
-    };
-    offsets.decides(run.plan, run.view, time).filter(fits)
+    let nanos = u64::try_from(time.length().as_nanos()).unwrap_or(u64::MAX);
+    (setting.is_setting(offsets.copies.0) || lasted(&setting, nanos)).then(|| setting.into())
 }
 
 /// The longest part of this time in which a partition belonged to a process that had died.

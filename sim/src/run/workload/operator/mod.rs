@@ -18,8 +18,9 @@ pub use probe::probe;
 pub(super) use streams::{read_stream, time_results, write_input};
 pub(in crate::run) use task::FINAL_READ;
 pub use task::Progress;
-use tribunal_engine::client::Outcome;
+use tribunal_engine::client::{ClientError, Outcome};
 use tribunal_engine::driver::{Clock, Platform};
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::message::{
     AlterPartitionReassignmentsResponse, AlteredQuota, ElectLeadersRequest, NewTopic, QuotaChange,
@@ -56,7 +57,7 @@ pub fn create_topics(cluster: &mut Cluster, plan: &Plan) -> Progress {
             let there = |outcome: &Outcome<_>| match outcome {
                 Outcome::Ok(_) => true,
                 Outcome::Failed(error) | Outcome::Unknown(error) => {
-                    error.to_string().contains("TOPIC_ALREADY_EXISTS")
+                    *error == ClientError::Broker(ErrorCode::TopicAlreadyExists)
                 }
             };
             if created.values().all(there) {
