@@ -15,7 +15,7 @@ use tribunal_engine::time::{Instant, Timestamp};
 use tribunal_scenario::{Guarantee, Scenario};
 
 use crate::checker::{Case, Finding, Recovery, Violation};
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView, PartitionView, Phase};
 use crate::run::RunOutcome;
@@ -204,7 +204,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
             name: FAULT.to_owned(),
             began: Some(millis(11_000)),
             ended: Some(millis(23_000)),
-            targets: vec!["broker 1".to_owned()],
+            targets: vec![FaultTarget::Broker(NodeId(1))],
         }],
         phases: vec![
             (Phase::Boot, millis(0)),

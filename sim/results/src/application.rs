@@ -63,6 +63,9 @@ pub struct Fault {
     pub action: String,
     /// What it hit.
     pub targets: Vec<String>,
+    /// Whether it hit a broker; of a fault of the network, whether its first side begins with one. It is not stored.
+    #[serde(skip)]
+    pub hits_broker: bool,
     /// When it began, and when it was repaired.
     pub span_ns: Option<(u64, u64)>,
     /// The requests, connections or processes of the application that it affected.

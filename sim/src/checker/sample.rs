@@ -19,7 +19,7 @@ use tribunal_scenario::{Guarantee, Plan};
 
 use super::{AllowedBy, Checker, Finding, FinishedRun, Known, Recovery, Violation};
 use crate::evidence::damage::{Damage, DamageKind};
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::evidence::history::{
     History, ProducerInfo, Read, Reader, RecordId, Send, SendFailure, SendOutcome,
 };
@@ -309,7 +309,7 @@ impl Sample {
         self.plan.faults =
             plan(&[("[run]", &format!("fault.one = {{ at = \"1s\", {keys} }}\n[run]"))]).faults;
         let (name, began) = ("one".to_owned(), Some(self.tick()));
-        let targets = brokers.iter().map(|broker| format!("broker {broker}")).collect();
+        let targets = brokers.iter().map(|broker| FaultTarget::Broker(NodeId(*broker))).collect();
         self.faults.push(FaultRecord {
             name,
             firing: None,

@@ -1,10 +1,61 @@
 //! What the faults of the plan did in a run: when each fired, and whom it hit.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
+use tribunal_engine::id::NodeId;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::{FaultPlan, Injection};
+
+/// Whom or what a fault hit.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum FaultTarget {
+    /// A broker, which may be a controller as well.
+    Broker(NodeId),
+    /// A dedicated controller.
+    Controller(NodeId),
+    /// A client, by the name of its host.
+    Client(String),
+    /// The link between sites, in words.
+    Wan(String),
+    /// Anything else, in words: a topic, settings, or a machine of another site.
+    Other(String),
+}
+
+impl FaultTarget {
+    pub(crate) fn broker(&self) -> Option<NodeId> {
+        if let FaultTarget::Broker(id) = self { Some(*id) } else { None }
+    }
+
+    pub(crate) fn client(&self) -> Option<&str> {
+        if let FaultTarget::Client(name) = self { Some(name) } else { None }
+    }
+
+    /// What a node can be.
+    pub(crate) fn roles(id: NodeId) -> [FaultTarget; 2] {
+        [FaultTarget::Broker(id), FaultTarget::Controller(id)]
+    }
+
+    /// What it is to other sites, if it is in `site`.
+    pub(crate) fn seen_from_elsewhere(&self, site: &str) -> FaultTarget {
+        match self {
+            FaultTarget::Wan(_) => self.clone(),
+            _ => FaultTarget::Other(format!("{site}: {self}")),
+        }
+    }
+}
+
+impl fmt::Display for FaultTarget {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            FaultTarget::Broker(id) => write!(f, "broker {id}"),
+            FaultTarget::Controller(id) => write!(f, "controller {id}"),
+            FaultTarget::Client(name) => write!(f, "client {name}"),
+            FaultTarget::Wan(words) | FaultTarget::Other(words) => f.write_str(words),
+        }
+    }
+}
 
 /// One time that a fault of the plan fired in this run, or the fact that it never did.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,8 +70,8 @@ pub struct FaultRecord {
     pub began: Option<Instant>,
     /// When it ended; `None` if it never fired.
     pub ended: Option<Instant>,
-    /// Whom it hit: `broker 2`, `producer checkout-0`.
-    pub targets: Vec<String>,
+    /// Whom it hit.
+    pub targets: Vec<FaultTarget>,
     /// For a fault of disks: how many operations it changed, or bits it turned over. `None` for other faults.
     pub struck: Option<u64>,
 }
@@ -44,10 +95,10 @@ impl FaultRecord {
 }
 
 /// Targets for a sentence: all of them, or the first of many and how many more there are.
-pub fn listed<'a>(targets: impl IntoIterator<Item = &'a str>) -> String {
+pub fn listed<'a>(targets: impl IntoIterator<Item = &'a FaultTarget>) -> String {
     const ALL_UP_TO: usize = 10;
     const OF_MANY: usize = 3;
-    let targets: Vec<&str> = targets.into_iter().collect();
+    let targets: Vec<String> = targets.into_iter().map(FaultTarget::to_string).collect();
     match targets.len() {
         ..=ALL_UP_TO => targets.join(", "),
         count => format!("{} and {} more", targets[..OF_MANY].join(", "), count - OF_MANY),
@@ -57,21 +108,21 @@ pub fn listed<'a>(targets: impl IntoIterator<Item = &'a str>) -> String {
 /// The part of a fault with `stagger` that fell to one target.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Turn {
-    /// Whom it hit, as in [`FaultRecord::targets`].
-    pub target: String,
+    /// Whom it hit.
+    pub target: FaultTarget,
     /// When it was struck.
     pub from: Instant,
     /// When it was let go.
     pub until: Instant,
 }
 
-/// The two ends of a fault of the network, named as in [`FaultRecord::targets`].
+/// The two ends of a fault of the network.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Sides {
     /// Side a of a partition, or the first end of a link.
-    pub a: Vec<String>,
+    pub a: Vec<FaultTarget>,
     /// The other one.
-    pub b: Vec<String>,
+    pub b: Vec<FaultTarget>,
     /// Whether side b is the cluster from which side a is cut off, and so is not hit: a `rest` with at least half of the nodes.
     pub b_is_the_cluster: bool,
 }
@@ -79,14 +130,13 @@ pub struct Sides {
 impl Sides {
     /// Whether the fault lies between these two, in either direction.
     #[must_use]
-    pub fn separate(&self, one: &str, other: &str) -> bool {
-        let has = |side: &[String], host: &str| side.iter().any(|name| name == host);
-        has(&self.a, one) && has(&self.b, other) || has(&self.a, other) && has(&self.b, one)
+    pub fn separate(&self, one: &FaultTarget, other: &FaultTarget) -> bool {
+        self.a.contains(one) && self.b.contains(other) || self.a.contains(other) && self.b.contains(one)
     }
 
     /// Those on side b that count as hit.
     #[must_use]
-    pub fn hit_on_b(&self) -> &[String] {
+    pub fn hit_on_b(&self) -> &[FaultTarget] {
         if self.b_is_the_cluster { &[] } else { &self.b }
     }
 }
@@ -103,10 +153,13 @@ pub struct Hits {
 impl Hits {
     /// When a fault began for one target, and when it ended if it did; `None` if it did not hit that one.
     #[must_use]
-    pub fn time_of(&self, fault: &FaultRecord, target: &str) -> Option<(Instant, Option<Instant>)> {
+    pub fn time_of(&self, fault: &FaultRecord, target: &FaultTarget) -> Option<(Instant, Option<Instant>)> {
         let label = fault.label();
         if let Some(turns) = self.turns.get(&label) {
-            return turns.iter().find(|turn| turn.target == target).map(|turn| (turn.from, Some(turn.until)));
+            return turns
+                .iter()
+                .find(|turn| turn.target == *target)
+                .map(|turn| (turn.from, Some(turn.until)));
         }
         let mut hit =
             fault.targets.iter().chain(self.sides.get(&label).into_iter().flat_map(Sides::hit_on_b));

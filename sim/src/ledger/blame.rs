@@ -7,7 +7,7 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_scenario::action::Action;
 
 use super::{Evidence, Ledger};
-use crate::evidence::fault::Sides;
+use crate::evidence::fault::{FaultTarget, Sides};
 
 /// How long a record may be on its way to a broker.
 pub(crate) const IN_TRANSIT: Duration = Duration::from_secs(1);
@@ -23,16 +23,16 @@ struct Hit {
 }
 
 /// A fault between a host and clients harms no log, and hits those clients themselves.
-fn faces_only_clients(sides: &Sides, host: &str) -> bool {
-    let opposite = if sides.a.iter().any(|name| name == host) { &sides.b } else { &sides.a };
-    opposite.iter().all(|name| name.starts_with("client "))
+fn faces_only_clients(sides: &Sides, host: &FaultTarget) -> bool {
+    let opposite = if sides.a.contains(host) { &sides.b } else { &sides.a };
+    opposite.iter().all(|other| other.client().is_some())
 }
 
 /// Finds faults by whom they hit. There may be an entry for each partition and each restart, so nothing is looked up twice.
 #[derive(Debug)]
 pub(crate) struct Blame<'a> {
     evidence: Evidence<'a>,
-    hits: BTreeMap<String, Vec<Hit>>,
+    hits: BTreeMap<FaultTarget, Vec<Hit>>,
     known: BTreeMap<(NodeId, Instant), Option<usize>>,
     recovery: Option<Duration>,
 }
@@ -42,7 +42,7 @@ impl<'a> Blame<'a> {
         Blame { evidence, hits: BTreeMap::new(), known: BTreeMap::new(), recovery: None }
     }
 
-    fn hits(&mut self, host: String) -> &[Hit] {
+    fn hits(&mut self, host: FaultTarget) -> &[Hit] {
         let Evidence { plan, view, faults, end, .. } = self.evidence;
         self.hits.entry(host).or_insert_with_key(|host| {
             let hits = faults.iter().enumerate().filter_map(|(index, fault)| {
@@ -67,11 +67,13 @@ impl<'a> Blame<'a> {
         }
         let cluster = &self.evidence.plan.cluster;
         let session = cluster.config.broker_session_timeout;
-        let role = if cluster.broker_ids().any(|id| id == node) { "broker" } else { "controller" };
-        let hits = self
-            .hits(format!("{role} {node}"))
-            .iter()
-            .filter(|hit| hit.from <= at && at <= hit.until.after(session));
+        let role = if cluster.broker_ids().any(|id| id == node) {
+            FaultTarget::Broker
+        } else {
+            FaultTarget::Controller
+        };
+        let hits =
+            self.hits(role(node)).iter().filter(|hit| hit.from <= at && at <= hit.until.after(session));
         let fault = hits
             .max_by_key(|hit| (hit.from == at, at <= hit.until, hit.force, hit.from))
             .map(|hit| hit.fault);
@@ -93,8 +95,8 @@ impl<'a> Blame<'a> {
         let hosts = leaders
             .iter()
             .take(2)
-            .map(|leader| format!("broker {leader}"))
-            .chain([format!("client {client}")]);
+            .map(|leader| FaultTarget::Broker(*leader))
+            .chain([FaultTarget::Client(client.to_owned())]);
         let nearest = hosts.filter_map(|host| {
             let hits = self
                 .hits(host)

@@ -92,8 +92,8 @@ impl Ran {
     }
 
     /// The machines that the first fault hit.
-    fn hit(&self) -> Vec<&str> {
-        self.run.faults[0].targets.iter().map(String::as_str).collect()
+    fn hit(&self) -> Vec<String> {
+        self.run.faults[0].targets.iter().map(ToString::to_string).collect()
     }
 
     /// The events of the cluster from the start of the load, each with its second.

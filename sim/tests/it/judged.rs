@@ -1338,7 +1338,7 @@ fn a_group_is_too_slow_with_the_members_that_it_has_in_the_end() {
     let (word, cause) = resized_group(4, 4, removed);
     assert_eq!(word, Word::TooSlow);
     assert_says(&cause, "takes at least 3 members; it has 1 at the end.");
-    assert_eq!(resized_group(7, 8, removed).0, "HELD");
+    assert_eq!(resized_group(7, 8, removed).0, Word::Held);
     let (word, cause) = resized_group(2, 2, r#"action = "add", target = "consumer billing""#);
     assert_eq!(word, Word::TooSlow);
     assert_says(&cause, "only 2 of its 5 got a partition at the end.");

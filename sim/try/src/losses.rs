@@ -115,8 +115,7 @@ impl Case<'_> {
         };
         let is_at_broker_fault = |fault: &Fault| {
             let (from, to) = (nanos(delivered.saturating_sub(Duration::from_secs(1))), nanos(passed));
-            fault.targets.iter().any(|target| target.starts_with("broker"))
-                && fault.span_ns.is_some_and(|(began, ended)| began <= to && from <= ended)
+            fault.hits_broker && fault.span_ns.is_some_and(|(began, ended)| began <= to && from <= ended)
         };
         match weak {
             _ if life.and_then(|life| life.told_to_stop).is_some_and(|told| told <= passed) => {

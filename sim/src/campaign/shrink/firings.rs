@@ -9,6 +9,7 @@ use tribunal_scenario::action::Action;
 use tribunal_scenario::draft::Draft;
 use tribunal_scenario::plan::{FaultPlan, Trigger};
 
+use crate::evidence::fault::FaultTarget;
 use crate::run::RunOutcome;
 
 /// The keys that say when a fault fires, and which of its strikes it is.
@@ -32,8 +33,8 @@ pub(super) struct Firing {
 /// The firings of a run, in the order of time.
 pub(super) fn of(run: &RunOutcome, plan: &Plan) -> Vec<Firing> {
     let (start, _) = run.load();
-    let brokers = |hosts: &[String]| match hosts.iter().all(|host| host.starts_with("broker ")) {
-        true => hosts.to_vec(),
+    let brokers = |hosts: &[FaultTarget]| match hosts.iter().all(|host| host.broker().is_some()) {
+        true => hosts.iter().map(FaultTarget::to_string).collect(),
         false => Vec::new(),
     };
     let mut firings = Vec::new();
@@ -49,11 +50,11 @@ pub(super) fn of(run: &RunOutcome, plan: &Plan) -> Vec<Firing> {
         };
         let (label, hit) = (record.label(), brokers(&record.targets));
         match run.view.hits.turns.get(&label).filter(|_| !hit.is_empty()) {
-            Some(turns) => firings.extend(
-                turns
-                    .iter()
-                    .map(|it| firing(it.from, Some(it.until), [vec![it.target.clone()], Vec::new()], true)),
-            ),
+            Some(turns) => {
+                firings.extend(turns.iter().map(|it| {
+                    firing(it.from, Some(it.until), [vec![it.target.to_string()], Vec::new()], true)
+                }));
+            }
             None => {
                 let beyond = run.view.hits.sides.get(&label).map(|sides| brokers(&sides.b));
                 firings.push(firing(began, record.ended, [hit, beyond.unwrap_or_default()], false));

@@ -7,6 +7,7 @@ use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use crate::checker::FinishedRun;
+use crate::evidence::fault::FaultTarget;
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView, GroupView, Phase};
 
 /// A time in which a group owes nothing: faults keep the coordinator down, and none has taken its place; or it is empty.
@@ -101,7 +102,7 @@ pub(crate) fn while_log_is_hindered(view: &GroupView, run: &FinishedRun<'_>) -> 
     let replicas = Vec::from_iter(replicas);
     let minimum = run.plan.cluster.config.topic_defaults.min_insync_replicas;
     let hits = &run.view.hits;
-    let is_clients = |side: &[String]| side.iter().all(|name| name.starts_with("client "));
+    let is_clients = |side: &[FaultTarget]| side.iter().all(|host| host.client().is_some());
     let of_brokers = run.faults.iter().filter(|fault| {
         hits.sides.get(&fault.label()).is_none_or(|sides| !is_clients(&sides.a) && !is_clients(&sides.b))
     });
@@ -111,7 +112,7 @@ pub(crate) fn while_log_is_hindered(view: &GroupView, run: &FinishedRun<'_>) -> 
             let next = isrs.get(index + 1).map_or(run.end, |(at, _)| *at);
             // Below the minimum, the log waits for the replicas that it has lost.
             let needed = if isr.len() < minimum { &replicas } else { *isr };
-            let times = needed.iter().filter_map(|broker| hits.time_of(fault, &format!("broker {broker}")));
+            let times = needed.iter().filter_map(|broker| hits.time_of(fault, &FaultTarget::Broker(*broker)));
             let shared = times.map(|(from, until)| Absence {
                 from: from.max(*since),
                 until: until.unwrap_or(next).min(next),

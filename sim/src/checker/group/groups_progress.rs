@@ -399,18 +399,18 @@ mod tests {
         let life = sample.life("billing-0", "a");
         sample.owns(life, 0, 1, (0, None));
         sample.works(life, 0, (2_000, 9_000));
-        let nap = |target: &str| FaultRecord {
+        let nap = |client: &str| FaultRecord {
             name: "nap".to_owned(),
             firing: None,
             injection: 0,
             began: Some(Instant::from_nanos(2_100_000_000)),
             ended: Some(Instant::from_nanos(8_900_000_000)),
-            targets: vec![target.to_owned()],
+            targets: vec![crate::evidence::fault::FaultTarget::Client(client.to_owned())],
             struck: None,
         };
-        sample.sample.faults = vec![nap("consumer billing-1")];
+        sample.sample.faults = vec![nap("billing-1")];
         assert_eq!(sample.finish(GroupsProgress).violated(), 1, "another member was paused");
-        sample.sample.faults = vec![nap("consumer billing-0")];
+        sample.sample.faults = vec![nap("billing-0")];
         assert_eq!(sample.finish(GroupsProgress).violated(), 0);
     }
 

@@ -10,7 +10,7 @@ use super::Group;
 use super::absence::Absence;
 use super::standstill::Reason;
 use crate::checker::FinishedRun;
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::evidence::history::{CommitOutcome, MemberLife, Transaction, TransactionEnd};
 
 /// Why a group stood still; `None` if that is in order.
@@ -239,9 +239,9 @@ pub(super) fn calm(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, unti
     until.since(healed.chain(known).fold(from, Instant::max))
 }
 
-/// What a fault calls a member, if it hit it.
-fn as_target<'a>(life: &MemberLife, fault: &'a FaultRecord) -> Option<&'a String> {
-    fault.targets.iter().find(|target| target.split(' ').next_back() == Some(&life.name))
+/// A member among the targets of a fault, if it is one.
+fn as_target<'a>(life: &MemberLife, fault: &'a FaultRecord) -> Option<&'a FaultTarget> {
+    fault.targets.iter().find(|target| target.client() == Some(&life.name))
 }
 
 /// When a member was done with the record on which it worked at a time: work that began slowly stays slow.

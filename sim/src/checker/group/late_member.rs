@@ -14,6 +14,7 @@ use tribunal_scenario::plan::Commit;
 use crate::checker::group::Group;
 use crate::checker::group::ownership::{Interval, intervals};
 use crate::checker::{AllowedBy, FinishedRun, Violation};
+use crate::evidence::fault::FaultTarget;
 use crate::evidence::history::Delivery;
 use crate::evidence::view::ClusterEventKind;
 
@@ -49,7 +50,10 @@ impl FinishedRun<'_> {
         let all_late = older.iter().all(|old| (0..new.epoch).contains(&old.epoch) && was_late(old));
         (all_late && !older.is_empty()).then(|| {
             AllowedBy::all(
-                vec![Cause::setting("group.instance.id", instance), Cause::setting("max.poll.interval.ms", interval.as_millis())],
+                vec![
+                    Cause::setting("group.instance.id", instance),
+                    Cause::setting("max.poll.interval.ms", interval.as_millis()),
+                ],
                 "A static member that does not poll or rejoin within max.poll.interval.ms remains a member until its session expires, but the rebalance completes without it. It keeps processing a partition that has been assigned to another member.",
             )
         })
@@ -85,9 +89,9 @@ impl FinishedRun<'_> {
             let Some(began) = fault.began.filter(|began| *began < until) else { return false };
             // Who has lost its coordinator may ask any broker for the next one.
             let had_to_ask = moved.is_some_and(|moved| began <= moved || lately(moved));
-            let concerns_it = |target: &String| match target.strip_prefix("client ") {
+            let concerns_it = |target: &FaultTarget| match target.client() {
                 Some(name) => name == owner.life.name,
-                None => had_to_ask || needed.iter().any(|broker| *target == format!("broker {broker}")),
+                None => had_to_ask || needed.iter().any(|broker| *target == FaultTarget::Broker(*broker)),
             };
             fault.ended.is_none_or(lately) && fault.targets.iter().any(concerns_it)
         })
@@ -128,6 +132,7 @@ mod tests {
     use tribunal_scenario::plan::Commit;
 
     use crate::checker::group::sample::GroupSample;
+    use crate::evidence::fault::FaultTarget;
 
     const ALLOWED: &str = "group.instance.id=till, max.poll.interval.ms=3000";
     const CLASSIC: &str = "\"heartbeat.interval.ms\" = 300";
@@ -163,14 +168,14 @@ mod tests {
 
     #[test]
     fn a_fault_may_keep_a_static_member_from_a_classic_rebalance() {
-        let struck = |target: &str| {
+        let struck = |client: &str| {
             let mut sample = handover(CLASSIC, true, 901, 1_000, 2);
             sample.sample.fault("action = \"pause\", target = \"broker 1\", for = \"1s\"", &[], None);
-            sample.sample.faults[0].targets.push(target.to_owned());
+            sample.sample.faults[0].targets.push(FaultTarget::Client(client.to_owned()));
             verdict(&sample)
         };
-        assert_eq!(struck("client billing-0"), ALLOWED);
-        assert_eq!(struck("client billing-1"), "Broken", "it struck another member");
+        assert_eq!(struck("billing-0"), ALLOWED);
+        assert_eq!(struck("billing-1"), "Broken", "it struck another member");
     }
 
     #[test]

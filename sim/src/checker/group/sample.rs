@@ -10,6 +10,7 @@ use tribunal_scenario::file_loss::FileLossKind;
 use crate::checker::sample::{Sample, plan};
 use crate::checker::{Checker, Finding};
 use crate::evidence::damage::DamageKind;
+use crate::evidence::fault::FaultTarget;
 use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
@@ -205,7 +206,7 @@ impl GroupSample {
         self.sample.fault("action = \"replace-disk\", target = \"broker 1\"", &[], None);
         let fault = self.sample.faults.last_mut().expect("it has just struck");
         (fault.began, fault.ended) = (Some(at(when)), Some(at(when)));
-        fault.targets.push("controller 100".to_owned());
+        fault.targets.push(FaultTarget::Controller(NodeId(100)));
         self.sample.plan.cluster.controllers = 1;
         self.sample.time_is(when);
         self.sample.damage(100, "__cluster_metadata-0/0.log", DamageKind::Removed(FileLossKind::Disk));

@@ -69,7 +69,10 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
     });
     (group.is_cooperative() && was_replaced).then(|| {
         AllowedBy::all(
-            vec![Cause::setting("group.instance.id", instance), Cause::setting("partition.assignment.strategy", "CooperativeStickyAssignor")],
+            vec![
+                Cause::setting("group.instance.id", instance),
+                Cause::setting("partition.assignment.strategy", "CooperativeStickyAssignor"),
+            ],
             "A static member rejoined with a new member id between the two rounds of a cooperative rebalance. Kafka returns the stored assignment without a rebalance, so the partitions it had to revoke stay unassigned until the group changes again.",
         )
     })

@@ -6,6 +6,8 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
+use crate::evidence::fault::FaultTarget;
+
 /// Something happened to a process or to the network.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "the fields are the field's words; the variants say what happened")]
@@ -27,7 +29,7 @@ pub enum ClusterEventKind {
     /// It goes on.
     Resumed,
     /// A fault of the scenario began; `targets` are the brokers, controllers or clients it hit.
-    FaultBegan { fault: String, action: String, targets: String },
+    FaultBegan { fault: String, action: String, targets: Vec<FaultTarget> },
     /// A fault of the scenario ended.
     FaultEnded { fault: String },
     /// A phase of the run began.

@@ -167,7 +167,7 @@ fn struck(cluster_event: &ClusterEvent, blamed: Option<&FaultRecord>) -> ChainSt
         (ClusterEventKind::FaultBegan { fault, action, targets }, _) => (
             format!("fault {fault}"),
             action.as_str(),
-            format!("Fault {fault} ({action}) hits {}.", listed(targets.split(", "))),
+            format!("Fault {fault} ({action}) hits {}.", listed(targets)),
         ),
         (what, Some(node)) => (broker(node), verb(what), format!("Broker {node} {}{by}.", verb(what))),
         (what, None) => ("fault".to_owned(), verb(what), "A fault occurs.".to_owned()),

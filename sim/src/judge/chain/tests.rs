@@ -11,6 +11,7 @@ use tribunal_scenario::Guarantee;
 
 use super::*;
 use crate::checker::sample::Sample;
+use crate::evidence::fault::FaultTarget;
 use crate::evidence::view::ClusterEventKind;
 use crate::judge::promise;
 
@@ -287,7 +288,7 @@ fn a_fault_of_the_network_that_names_the_leader_is_found() {
     let began = ClusterEventKind::FaultBegan {
         fault: "cut".to_owned(),
         action: "partition".to_owned(),
-        targets: "broker 1 | broker 2, broker 3".to_owned(),
+        targets: [1, 2, 3].map(|id| FaultTarget::Broker(NodeId(id))).to_vec(),
     };
     sample.view.take(&crate::evidence::view::ClusterEvent { at: Instant::START, node: None, what: began });
     sample.elect(1, 0, &[1, 2, 3]);
@@ -303,11 +304,8 @@ fn a_fault_of_the_network_that_names_the_leader_is_found() {
 #[test]
 fn a_fault_that_was_over_before_the_acknowledgement_is_not_blamed() {
     let mut sample = acknowledged(Acks::Leader, &[1, 2, 3], &[1]);
-    let began = ClusterEventKind::FaultBegan {
-        fault: "slow".to_owned(),
-        action: String::new(),
-        targets: String::new(),
-    };
+    let began =
+        ClusterEventKind::FaultBegan { fault: "slow".to_owned(), action: String::new(), targets: Vec::new() };
     let ended = ClusterEventKind::FaultEnded { fault: "slow".to_owned() };
     for what in [ended, began] {
         let cluster_event = crate::evidence::view::ClusterEvent { at: Instant::START, node: None, what };

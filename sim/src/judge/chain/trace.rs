@@ -15,7 +15,7 @@ use tribunal_scenario::disk_fault::DiskFaultKind;
 
 use super::cause::{BrokerFailure, Removal};
 use crate::checker::no_acked_record_lost::Lost;
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::evidence::history::{History, RecordId, Send, key_bytes};
 use crate::evidence::view::{
     Acknowledgement, Append, ClusterEvent, ClusterEventKind, Cut, Deletion, PartitionView,
@@ -392,7 +392,7 @@ fn fault(
     }
     // The record has outlived all but the last before its loss.
     let process = stops.last().copied();
-    let name = format!("broker {broker}");
+
     let mut active: Vec<&ClusterEvent> = Vec::new();
     for cluster_event in run.view.cluster_events.iter().filter(before) {
         match &cluster_event.what {
@@ -404,9 +404,7 @@ fn fault(
         }
     }
     let names = |began: &&&ClusterEvent| match &began.what {
-        ClusterEventKind::FaultBegan { targets, .. } => {
-            targets.split([',', '|']).any(|target| target.trim() == name)
-        }
+        ClusterEventKind::FaultBegan { targets, .. } => targets.contains(&FaultTarget::Broker(broker)),
         _ => false,
     };
     process.or_else(|| active.iter().rev().find(names).or(active.last().filter(|_| or_any)).copied())

@@ -132,7 +132,7 @@ fn faults(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<FaultBand> 
             Some(FaultBand {
                 name: fault.label(),
                 action: action.map_or("", Action::name).to_owned(),
-                target: fault.targets.join(", "),
+                target: fault.targets.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "),
                 start_ns: span.start.as_nanos(),
                 end_ns: span.end.as_nanos(),
                 hardware: action.map_or_else(String::new, |action| action.hardware().to_string()),

@@ -15,7 +15,7 @@ use tribunal_scenario::plan::Trigger;
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::{group_story, isr_story, result_story, transaction_story};
-use crate::evidence::fault::{FaultRecord, listed};
+use crate::evidence::fault::{FaultRecord, FaultTarget, listed};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, Phase};
 use crate::judge::measure::{FaultRecovery, Measured, leaders_at};
 use crate::judge::promise::{Judgement, Verdict};
@@ -148,15 +148,16 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate
         Some(Trigger::At(_) | Trigger::After { .. } | Trigger::Every { .. }) | None => String::new(),
     };
     let (begins, ends) = if is_again(fault.firing) { (45, 20) } else { (100, 40) };
-    let hit: Vec<&str> = match run.view.hits.turns.get(&fault.label()).filter(|turns| !turns.is_empty()) {
-        Some(turns) => turns.iter().map(|turn| turn.target.as_str()).collect(),
-        None => fault.targets.iter().map(String::as_str).collect(),
-    };
+    let hit: Vec<&FaultTarget> =
+        match run.view.hits.turns.get(&fault.label()).filter(|turns| !turns.is_empty()) {
+            Some(turns) => turns.iter().map(|turn| &turn.target).collect(),
+            None => fault.targets.iter().collect(),
+        };
     let before = Instant::from_nanos(at.as_nanos().saturating_sub(1));
     let leaders = leaders_at(&run.view, before);
-    let led = leaders.iter().filter(|(_, leader)| {
-        leader.is_some_and(|leader| hit.contains(&format!("broker {leader}").as_str()))
-    });
+    let led = leaders
+        .iter()
+        .filter(|(_, leader)| leader.is_some_and(|leader| hit.contains(&&FaultTarget::Broker(leader))));
     let led: Vec<&TopicPartition> = led.map(|(partition, _)| *partition).collect();
     let who = if hit.len() > 1 { "They" } else { "It" };
     let led = match led.as_slice() {

@@ -16,7 +16,7 @@ use super::in_sync::{Step, Steps};
 use super::injections::{barrier, ended, writers};
 use super::sends::Answers;
 use super::{AT_ONCE, Availability, FaultRecovery, Measured, Span, UNDER_WAY};
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::ledger::{Harm, Lack};
 use crate::run::RunOutcome;
 
@@ -140,12 +140,12 @@ pub(super) fn in_the_way(
         let barrier = barrier(plan, run, fault, outage.length() / 8)?;
         let from = fault.began?.max(outage.start);
         let step = steps.iter().rfind(|step| step.at <= from)?;
-        let leader = format!("broker {}", step.leader?);
+        let leader = FaultTarget::Broker(step.leader?);
         let mut followers = step.isr.iter().filter(|replica| Some(**replica) != step.leader);
         Some(
             writers.iter().all(|writer| barrier.separate(writer, &leader))
                 || all_wait
-                    && followers.any(|follower| barrier.separate(&format!("broker {follower}"), &leader)),
+                    && followers.any(|follower| barrier.separate(&FaultTarget::Broker(*follower), &leader)),
         )
     };
     run.faults.iter().filter(|fault| is_in_the_way(fault) == Some(true)).map(FaultRecord::label).collect()

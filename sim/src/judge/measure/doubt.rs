@@ -24,7 +24,7 @@ use super::{FaultRecovery, Latencies, ON_ITS_WAY, RunFacts, Span, active, by_fir
 use crate::checker::Recovery;
 use crate::checker::group::groups;
 use crate::checker::group::groups_progress::ends_in_a_slow_poll;
-use crate::evidence::fault::{FaultRecord, Sides};
+use crate::evidence::fault::{FaultRecord, FaultTarget, Sides};
 use crate::evidence::history::{ProducerInfo, Send, UNDELIVERED};
 
 /// Whether a condition holds; `None` if nothing of the kind happened.
@@ -403,7 +403,7 @@ impl Doubts<'_> {
         let is_cut_off = |sides: &Sides| {
             writers(plan, run, &partition.topic)
                 .iter()
-                .any(|writer| sides.separate(writer, &format!("broker {leader}")))
+                .any(|writer| sides.separate(writer, &FaultTarget::Broker(leader)))
         };
         stands_still && brokers(fault).contains(&leader)
             || barrier(plan, run, fault, Duration::MAX).is_some_and(is_cut_off)

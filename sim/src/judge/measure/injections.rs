@@ -9,7 +9,7 @@ use tribunal_scenario::plan::Injection;
 use tribunal_scenario::request_fault::{RequestFault, RequestFaultKind};
 
 use super::{AT_ONCE, Span};
-use crate::evidence::fault::{FaultRecord, Sides, Turn};
+use crate::evidence::fault::{FaultRecord, FaultTarget, Sides, Turn};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 use crate::run::RunOutcome;
 
@@ -22,8 +22,7 @@ pub(super) fn brokers(fault: &FaultRecord) -> Vec<NodeId> {
 /// the cluster, and one that loses only clients stays in the ISR.
 pub(super) fn set_apart(run: &RunOutcome, fault: &FaultRecord) -> Vec<NodeId> {
     let far = sides(run, fault).map_or(&[][..], Sides::hit_on_b);
-    let is_far =
-        |id: &&NodeId| ["broker", "controller"].iter().any(|role| far.contains(&format!("{role} {id}")));
+    let is_far = |id: &&NodeId| FaultTarget::roles(**id).iter().any(|node| far.contains(node));
     let is_the_cluster = run.view.voters.keys().filter(is_far).count() > run.view.voters.len() / 2;
     match is_the_cluster || of_clients(fault) {
         true => brokers(fault),
@@ -87,10 +86,10 @@ pub(super) fn refusing<'a>(
 }
 
 /// The clients that write to a topic, as faults call them.
-pub(super) fn writers(plan: &Plan, run: &RunOutcome, topic: &TopicName) -> Vec<String> {
+pub(super) fn writers(plan: &Plan, run: &RunOutcome, topic: &TopicName) -> Vec<FaultTarget> {
     let writes_there = |table: &String| plan.writers().any(|it| it.name == table && it.topic == topic);
     let writers = run.history.producers.iter().filter(|it| it.table.as_ref().is_some_and(writes_there));
-    writers.map(|it| format!("client {}", it.name)).collect()
+    writers.map(|it| FaultTarget::Client(it.name.clone())).collect()
 }
 
 /// The topics whose writes a fault can reach, if it hits only producers, or lies between them and others. Not so for a group
@@ -100,12 +99,12 @@ pub(super) fn topics_reached<'a>(
     run: &RunOutcome,
     fault: &FaultRecord,
 ) -> Option<Vec<&'a TopicName>> {
-    let topic_of = |host: &String| {
-        let name = host.strip_prefix("client ")?;
+    let topic_of = |host: &FaultTarget| {
+        let name = host.client()?;
         let table = run.history.producers.iter().find(|producer| producer.name == name)?.table.as_ref()?;
         plan.producers.iter().find(|producer| producer.name == *table).map(|producer| &producer.topic)
     };
-    let of_all = |hosts: &[String]| {
+    let of_all = |hosts: &[FaultTarget]| {
         hosts.iter().map(topic_of).collect::<Option<Vec<_>>>().filter(|topics| !topics.is_empty())
     };
     match sides(run, fault) {
@@ -114,18 +113,13 @@ pub(super) fn topics_reached<'a>(
     }
 }
 
-fn is_client(target: &str) -> bool {
-    target.starts_with("client ")
-}
-
 /// Whether all its targets are clients.
 pub(super) fn of_clients(fault: &FaultRecord) -> bool {
-    fault.targets.iter().all(|target| is_client(target))
+    fault.targets.iter().all(|target| target.client().is_some())
 }
 
-fn brokers_among(names: &[String]) -> Vec<NodeId> {
-    let ids = names.iter().filter_map(|target| target.strip_prefix("broker "));
-    ids.filter_map(|id| id.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok().map(NodeId)).collect()
+fn brokers_among(names: &[FaultTarget]) -> Vec<NodeId> {
+    names.iter().filter_map(FaultTarget::broker).collect()
 }
 
 pub(super) fn stops_process(action: &Action) -> bool {
@@ -175,12 +169,10 @@ pub(super) fn later_turns(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) ->
     let action = fault.planned(plan).map(|(_, injection)| &injection.action);
     let back = |turn: &Turn| match action {
         Some(Action::Pause) => turn.until,
-        _ if turn.target.starts_with("broker ") => {
-            turn.until.after(plan.cluster.config.broker_session_timeout)
-        }
+        _ if turn.target.broker().is_some() => turn.until.after(plan.cluster.config.broker_session_timeout),
         _ => turn.until,
     };
     let turns = run.view.hits.turns.get(&fault.label()).into_iter().flatten();
-    let of_nodes = turns.skip(1).filter(|turn| !is_client(&turn.target));
+    let of_nodes = turns.skip(1).filter(|turn| turn.target.client().is_none());
     of_nodes.map(|turn| Span { start: turn.from, end: back(turn) }).collect()
 }

@@ -29,7 +29,7 @@ use super::in_sync::{Gone, Step, steps};
 use super::injections::{barrier, during, lets_writes_be_answered, refusing, sides, writers};
 use super::throttle::Wait;
 use super::{Span, UNDER_WAY};
-use crate::evidence::fault::{FaultRecord, Sides};
+use crate::evidence::fault::{FaultRecord, FaultTarget, Sides};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView};
 use crate::run::RunOutcome;
 
@@ -397,15 +397,13 @@ fn cut_off_with_the_leader(
     outage: Span,
 ) -> Option<Cause> {
     let leader = steps.iter().rfind(|step| step.at <= outage.start)?.leader?;
-    let (name, writers) = (format!("broker {leader}"), writers(plan, run, &partition.topic));
+    let (name, writers) = (FaultTarget::Broker(leader), writers(plan, run, &partition.topic));
     let replicas = &run.view.partitions.get(partition)?.replicas;
     let controllers: Vec<NodeId> = plan.cluster.controller_ids().collect();
     let isolates = |cut: &Sides| {
-        let is_far = |id: &&NodeId| {
-            ["broker", "controller"].iter().any(|role| cut.separate(&name, &format!("{role} {id}")))
-        };
-        let reaches_only_the_leader = |writer: &String| {
-            replicas.keys().all(|id| cut.separate(writer, &format!("broker {id}")) == (*id != leader))
+        let is_far = |id: &&NodeId| FaultTarget::roles(**id).iter().any(|node| cut.separate(&name, node));
+        let reaches_only_the_leader = |writer: &FaultTarget| {
+            replicas.keys().all(|id| cut.separate(writer, &FaultTarget::Broker(*id)) == (*id != leader))
         };
         controllers.iter().filter(is_far).count() > controllers.len() / 2
             && writers.iter().all(reaches_only_the_leader)
@@ -455,7 +453,7 @@ fn silent_follower(
     let is_silent = |follower: NodeId| {
         let mut of_network = lasting(run, outage).filter_map(|fault| sides(run, fault));
         holding_up(run, follower, outage).any(|fault| sides(run, fault).is_none())
-            || of_network.any(|it| it.separate(&format!("broker {leader}"), &format!("broker {follower}")))
+            || of_network.any(|it| it.separate(&FaultTarget::Broker(leader), &FaultTarget::Broker(follower)))
     };
     last.isr.iter().any(|replica| *replica != leader && is_silent(*replica))
         && !is_out_of_reach(plan, run, (topic, leader), outage)
@@ -463,7 +461,7 @@ fn silent_follower(
 
 /// The faults that struck a broker for most of an outage.
 fn holding_up(run: &RunOutcome, broker: NodeId, outage: Span) -> impl Iterator<Item = &FaultRecord> {
-    let name = format!("broker {broker}");
+    let name = FaultTarget::Broker(broker);
     run.faults.iter().filter(move |fault| {
         let time = run.view.hits.time_of(fault, &name);
         time.is_some_and(|(began, ended)| is_most_of(outage, began, ended))
@@ -488,7 +486,7 @@ fn is_out_of_reach(
     (topic, leader): (&TopicName, NodeId),
     outage: Span,
 ) -> bool {
-    let (writers, leader) = (writers(plan, run, topic), format!("broker {leader}"));
+    let (writers, leader) = (writers(plan, run, topic), FaultTarget::Broker(leader));
     let mut cuts = lasting(run, outage)
         .filter(|fault| !lets_writes_be_answered(plan, fault))
         .filter_map(|fault| barrier(plan, run, fault, Duration::MAX));

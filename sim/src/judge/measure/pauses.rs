@@ -23,7 +23,7 @@ impl Pauses {
                 fault.planned(plan).is_some_and(|(_, injection)| matches!(injection.action, Action::Pause));
             for target in fault.targets.iter().filter(|_| is_pause) {
                 let Some((client, (start, ended))) =
-                    target.strip_prefix("client ").zip(run.view.hits.time_of(fault, target))
+                    target.client().zip(run.view.hits.time_of(fault, target))
                 else {
                     continue;
                 };

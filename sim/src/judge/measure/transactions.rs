@@ -9,6 +9,7 @@ use tribunal_scenario::Plan;
 use tribunal_scenario::plan::ProducerPlan;
 
 use super::Span;
+use crate::evidence::fault::FaultTarget;
 use crate::evidence::history::{Transaction, TransactionEnd};
 use crate::run::RunOutcome;
 
@@ -89,7 +90,7 @@ pub(super) fn unsent(
 ) -> u64 {
     // One that was down or paused is not slow.
     let is_hit = |table: &ProducerPlan| {
-        let clients: Vec<String> = table.hosts().iter().map(|host| format!("client {host}")).collect();
+        let clients: Vec<FaultTarget> = table.hosts().into_iter().map(FaultTarget::Client).collect();
         run.faults
             .iter()
             .filter(|fault| !fault.planned(plan).is_some_and(|(_, injection)| injection.action.only_slows()))

@@ -7,7 +7,7 @@ use tribunal_scenario::Plan;
 use tribunal_scenario::action::{Action, Hardware};
 use tribunal_scenario::plan::Reached;
 
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::judge::measure::Span;
 use crate::ledger::{Harm, Why};
 use crate::run::RunOutcome;
@@ -54,7 +54,8 @@ pub(super) fn permitted_harm(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
 pub(super) fn of(plan: &Plan, run: &RunOutcome, until: Option<Instant>) -> Vec<Quiet> {
     let (start, end) = (run.load().0, until.unwrap_or_else(|| run.end()));
     let only_keeps_down = |fault: &FaultRecord| {
-        let is_node = |target: &String| target.starts_with("broker ") || target.starts_with("controller ");
+        let is_node =
+            |target: &FaultTarget| matches!(target, FaultTarget::Broker(_) | FaultTarget::Controller(_));
         fault.targets.iter().all(is_node)
             && fault.planned(plan).is_some_and(|(_, injection)| {
                 matches!(injection.action, Action::Crash | Action::PowerLoss) && injection.stagger.is_none()

@@ -29,7 +29,6 @@ use machines::Machines;
 pub use recorder::Recorder;
 pub(super) use requests::ActiveRequestFault;
 use requests::{AtBroker, RequestFaults};
-pub(super) use sites::seen_from_elsewhere;
 pub(super) use speeds::Speed;
 use speeds::Speeds;
 use tribunal_engine::broker::BrokerSettings;

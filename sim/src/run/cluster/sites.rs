@@ -106,7 +106,11 @@ impl Cluster {
         for other in &self.others {
             match what {
                 ClusterEventKind::FaultBegan { fault, action, targets } => {
-                    let targets = seen_from_elsewhere(self.plan.sites.name(), targets);
+                    // The list names its site once.
+                    let mut targets = targets.clone();
+                    if let Some(first) = targets.first_mut() {
+                        *first = first.seen_from_elsewhere(self.plan.sites.name());
+                    }
                     other.note(
                         None,
                         ClusterEventKind::FaultBegan {
@@ -189,9 +193,4 @@ pub(super) fn direction(cut: Cut) -> Direction {
         Cut::Full => Direction::Full,
         Cut::OneWay => Direction::OneWay,
     }
-}
-
-/// What other sites call the target of a fault in `site`.
-pub(in crate::run) fn seen_from_elsewhere(site: &str, target: &str) -> String {
-    if target.starts_with("the WAN") { target.to_owned() } else { format!("{site}: {target}") }
 }

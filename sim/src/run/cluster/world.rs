@@ -10,11 +10,12 @@ use tribunal_scenario::action::Cut;
 use tribunal_scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use tribunal_scenario::distribution::Distribution;
 use tribunal_scenario::file_loss::{FileLoss, FileLossKind};
-use tribunal_scenario::plan::{Client, OnPowerLoss};
+use tribunal_scenario::plan::{Client, FIRST_CONTROLLER, OnPowerLoss};
 
 use super::sites::direction;
-use super::{Cluster, host_name, models};
+use super::{Cluster, models};
 use crate::evidence::damage::DamageKind;
+use crate::evidence::fault::FaultTarget;
 use crate::evidence::view::{BitFlip, ClusterEventKind, ClusterView};
 use crate::run::workload::SlowWork;
 
@@ -32,11 +33,12 @@ pub enum Host {
 }
 
 impl Host {
-    /// What the record of a fault calls it: `broker 1`.
-    pub(crate) fn in_words(&self) -> String {
+    /// What it is in the record of a fault.
+    pub(crate) fn target(&self) -> FaultTarget {
         match self {
-            Host::Node(node) => host_name(*node).replace('-', " "),
-            Host::Client(name) => format!("client {name}"),
+            Host::Node(node) if node.0 >= FIRST_CONTROLLER => FaultTarget::Controller(*node),
+            Host::Node(node) => FaultTarget::Broker(*node),
+            Host::Client(name) => FaultTarget::Client(name.clone()),
         }
     }
 }

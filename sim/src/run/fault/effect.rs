@@ -234,8 +234,8 @@ pub(super) fn can_be_hit(action: &Action, host: &Host) -> bool {
 }
 
 fn sides(a: &[Host], b: &[Host], b_is_the_cluster: bool) -> Sides {
-    let in_words = |side: &[Host]| side.iter().map(Host::in_words).collect();
-    Sides { a: in_words(a), b: in_words(b), b_is_the_cluster }
+    let targets = |side: &[Host]| side.iter().map(Host::target).collect();
+    Sides { a: targets(a), b: targets(b), b_is_the_cluster }
 }
 
 /// Who is added: the brokers that are named, and of each group that is named its next member.

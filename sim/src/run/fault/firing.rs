@@ -10,7 +10,7 @@ use super::holds::Holds;
 use super::schedule::struck;
 use super::target::resolve_in_turn;
 use super::turns::Turns;
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 use crate::run::cluster::{Cluster, Host, World};
 use crate::run::workload::Progress;
@@ -62,8 +62,10 @@ impl Firing {
                 (hits, State::InTurn(turns))
             }
         };
-        let targets: Vec<String> =
-            hits.iter().map(Host::in_words).chain(injection.action.subject()).collect();
+        let kind =
+            if injection.action.between_sites().is_some() { FaultTarget::Wan } else { FaultTarget::Other };
+        let targets: Vec<FaultTarget> =
+            hits.iter().map(Host::target).chain(injection.action.subject().map(kind)).collect();
         if targets.is_empty() {
             return None;
         }
@@ -79,7 +81,7 @@ impl Firing {
         cluster.note_fault(ClusterEventKind::FaultBegan {
             fault: record.label(),
             action: injection.action.name().to_owned(),
-            targets: record.targets.join(", "),
+            targets: record.targets.clone(),
         });
         if let State::Active { undo: Undo::Network(_, sides) | Undo::Requests(_, sides), .. } = &state {
             cluster.note_hits(|hits| _ = hits.sides.insert(record.label(), sides.clone()));

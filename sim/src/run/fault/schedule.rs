@@ -11,7 +11,7 @@ use super::facts::FactsOfSites;
 use super::firing::Firing;
 use super::holds::Holds;
 use crate::evidence::fault::FaultRecord;
-use crate::run::cluster::{Cluster, Host, World as _, seen_from_elsewhere};
+use crate::run::cluster::{Cluster, Host, World as _};
 use crate::run::workload::Load;
 
 /// How often triggers are asked besides on every change of the cluster: client counts and time change in between.
@@ -183,7 +183,7 @@ impl Schedule {
             if let Some(Action::Elsewhere { site: Some(site), .. }) =
                 record.planned(plan).map(|(_, injection)| &injection.action)
             {
-                record.targets.iter_mut().for_each(|target| *target = seen_from_elsewhere(site, target));
+                record.targets.iter_mut().for_each(|target| *target = target.seen_from_elsewhere(site));
             }
         }
         records

@@ -144,7 +144,7 @@ fn added_members_stay_and_removed_ones_never_come_back() {
                   [fault.c]\nat = \"40s\"\naction = \"crash\"\ntarget = \"consumer billing\"\nfor = \"1s\"\n";
     let played = play(faults, 1);
     assert_eq!(&played.starts[3..5], ["billing-3", "billing-4"]);
-    let removed = played.records[2].targets[0].strip_prefix("client ").expect("a client").to_owned();
+    let removed = played.records[2].targets[0].client().expect("a client").to_owned();
     assert_eq!(played.records[3].targets.len(), 4, "the one that left cannot crash");
     let up = (0..5).map(|number| format!("billing-{number}")).filter(|member| played.is_up(member));
     let up: Vec<String> = up.collect();
@@ -239,7 +239,7 @@ fn the_coordinator_of_a_group_is_the_leader_of_the_partition_it_hashes_to() {
         "[fault.f]\nat = \"5s\"\naction = \"pause\"\ntarget = \"coordinator(billing)\"\nfor = \"1s\"\n";
     let targets = |elected: Vec<(TopicPartition, Option<NodeId>)>| {
         let played = play_knowing(fault, 1, elected);
-        played.records.iter().flat_map(|record| record.targets.clone()).collect::<Vec<_>>()
+        played.records.iter().flat_map(|record| &record.targets).map(ToString::to_string).collect::<Vec<_>>()
     };
     assert_eq!(targets(vec![(offsets_partition(0), Some(NodeId(1)))]), ["broker 1"]);
     assert_eq!(targets(vec![(offsets_partition(1), Some(NodeId(1)))]), [""; 0], "of another group");
@@ -301,7 +301,8 @@ fn a_partition_hits_side_b_if_it_names_it() {
     let hits_member = |side_b: &str| {
         let fault = "[fault.f]\nat = \"5s\"\naction = \"partition\"\nfor = \"3s\"\nside-a = \"broker 1\"\n";
         let played = play(&format!("{fault}side-b = \"{side_b}\"\n"), 1);
-        played.cluster.observe(|view| view.hits.time_of(&played.records[0], "client billing-0")).is_some()
+        let member = Host::Client("billing-0".to_owned()).target();
+        played.cluster.observe(|view| view.hits.time_of(&played.records[0], &member)).is_some()
     };
     assert!(hits_member("consumer billing"));
     assert!(!hits_member("rest"));

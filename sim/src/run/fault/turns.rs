@@ -106,11 +106,7 @@ impl Turns {
     /// Who was struck and let go, and when.
     pub(super) fn taken(&self) -> Vec<fault::Turn> {
         let taken = |turn: &Turn| {
-            Some(fault::Turn {
-                target: turn.host.in_words(),
-                from: turn.struck_at?,
-                until: turn.released_at?,
-            })
+            Some(fault::Turn { target: turn.host.target(), from: turn.struck_at?, until: turn.released_at? })
         };
         self.turns.iter().filter_map(taken).collect()
     }

@@ -266,7 +266,7 @@ fn line(cluster_event: &ClusterEvent) -> String {
         ClusterEventKind::Paused => "! paused".to_owned(),
         ClusterEventKind::Resumed => "! resumed".to_owned(),
         ClusterEventKind::FaultBegan { fault, action, targets } => {
-            format!("! fault {fault} ({action}) hits {}", listed(targets.split(", ")))
+            format!("! fault {fault} ({action}) hits {}", listed(targets))
         }
         ClusterEventKind::FaultEnded { fault } => format!("! fault {fault} ends"),
         ClusterEventKind::Phase(phase) => format!("== {phase} =="),

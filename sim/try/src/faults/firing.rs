@@ -21,6 +21,8 @@ pub(super) struct Firing {
     pub(super) action: &'static str,
     /// Empty if it found nothing to hit.
     pub(super) targets: Vec<String>,
+    /// As in a fault of the result.
+    pub(super) hits_broker: bool,
     pub(super) began: Duration,
     pub(super) ended: Cell<Option<Duration>>,
     /// Why an operation has failed.
@@ -155,9 +157,11 @@ impl Firing {
         let (stage, mut stopping) = (&world.stage, Vec::new());
         let named =
             |parties: &[Party]| parties.iter().map(|party| world.in_words(*party)).collect::<Vec<_>>();
+        let (mut hits_broker, is_broker) = (false, |party: &Party| matches!(party, Party::Node(_)));
         let mut sides = |[one, other]: &[Vec<_>; 2]| {
             let one = world.resolve(one, &[], rng);
             let other = world.resolve(other, &one, rng);
+            hits_broker = one.first().is_some_and(is_broker) && !other.is_empty();
             let targets = [&one, &other].map(|side| named(side).join(", ")).join(" | ");
             (vec![targets; usize::from(!one.is_empty() && !other.is_empty())], one, other)
         };
@@ -172,6 +176,7 @@ impl Firing {
             }
             Effect::Process(how, targets) => {
                 let parties = world.resolve(targets, &[], rng);
+                hits_broker = parties.iter().any(is_broker);
                 stopping.extend(parties.iter().filter(|_| *how == OnProcess::Restart));
                 // Clients first: they are refused before anything is done.
                 (
@@ -197,6 +202,7 @@ impl Firing {
         let firing = Rc::new(Firing {
             action: injection.action,
             targets,
+            hits_broker,
             began: stage.now(),
             ended: Cell::new(None),
             failure: RefCell::default(),

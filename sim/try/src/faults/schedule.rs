@@ -120,6 +120,7 @@ pub async fn play(
             .chain(firing.failure.take().map(|why| format!("but {why}")))
             .collect(),
         span_ns: firing.ended.get().map(|ended| (nanos(firing.began), nanos(ended))),
+        hits_broker: firing.hits_broker,
         affected: firing.affected(),
         recovery_ns: recovery.get().flatten().map(nanos),
         ..row(*fault)

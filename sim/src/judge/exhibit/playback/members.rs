@@ -9,6 +9,7 @@ use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
 
 use crate::checker::group::Group;
+use crate::evidence::fault::FaultTarget;
 use crate::evidence::history::{MemberLife, Ownership};
 use crate::run::RunOutcome;
 
@@ -70,7 +71,7 @@ pub(super) fn fill(
 }
 
 fn is_paused(plan: &Plan, run: &RunOutcome, life: &MemberLife, at: Instant) -> bool {
-    let target = format!("client {}", life.name);
+    let target = FaultTarget::Client(life.name.clone());
     let pauses = run.faults.iter().filter(|fault| {
         fault.planned(plan).is_some_and(|(_, injection)| matches!(injection.action, Action::Pause))
     });

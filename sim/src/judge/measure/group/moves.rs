@@ -12,7 +12,7 @@ use tribunal_scenario::action::Action;
 
 use super::GroupFigures;
 use crate::checker::group::Group;
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::evidence::history::{MemberLife, Ownership};
 use crate::judge::measure::injections::stops_process;
 use crate::run::RunOutcome;
@@ -44,7 +44,7 @@ fn silent_since(
     if ![LeaveReason::SessionTimedOut, LeaveReason::RebalanceTimedOut].contains(&left.why) {
         return None;
     }
-    let client = format!("client {}", life.name);
+    let client = FaultTarget::Client(life.name.clone());
     let times = |is_of_kind: fn(&Action) -> bool| {
         let is_such =
             move |fault: &&FaultRecord| fault.planned(plan).is_some_and(|(_, it)| is_of_kind(&it.action));

@@ -8,7 +8,7 @@ use super::*;
 use crate::checker::group::sample::GroupSample;
 use crate::checker::sample::Sample;
 use crate::checker::transaction::sample::TransactionSample;
-use crate::evidence::fault::{FaultRecord, Turn};
+use crate::evidence::fault::{FaultRecord, FaultTarget, Turn};
 use crate::evidence::view::Phase;
 
 fn millis(count: u64) -> Duration {
@@ -194,7 +194,7 @@ fn injections(sample: &mut GroupSample, action: &str, (from, until): (u64, u64))
         name,
         began: Some(at(from)),
         ended: Some(at(until)),
-        targets: vec!["client billing-0".to_owned()],
+        targets: vec![FaultTarget::Client("billing-0".to_owned())],
         ..crate::sample::outcome(1).faults.remove(0)
     });
 }
@@ -256,7 +256,8 @@ fn a_pause_in_turns_excuses_a_member_only_for_its_own_turn() {
     sample.owns(life, 0, 1, (1_000, None));
     sample.commits(life, 0, 1, (3_000, Some(12_000)));
     injections(&mut sample, "pause", (2_000, 21_000));
-    let turn = Turn { target: "client billing-0".to_owned(), from: at(20_000), until: at(21_000) };
+    let turn =
+        Turn { target: FaultTarget::Client("billing-0".to_owned()), from: at(20_000), until: at(21_000) };
     sample.sample.view.hits.turns.insert("f0".to_owned(), vec![turn]);
     assert_eq!(measured(&sample).stopped, millis(9_000));
 }
