@@ -1,11 +1,10 @@
 //! Variants side by side: what each kept, and what it cost. The worst seed stands under outages, more percentiles under latency.
 
 use maud::{Markup, html};
-use tribunal_results::FigureRow;
 use tribunal_results::artifact::{Figures, RunArtifact, Variant};
-use tribunal_results::format;
 use tribunal_results::throughput::UNLIMITED_LATENCY;
 use tribunal_results::variant::end_to_end;
+use tribunal_results::{FigureRow, format};
 
 use super::parts::{self, numbers, words};
 

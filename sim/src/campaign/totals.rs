@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_results::artifact::{ConnectorFigures, SiteFigures};
-use tribunal_results::heaped_up;
-use tribunal_results::{Cause, Explanation};
+use tribunal_results::{Cause, Explanation, heaped_up};
 use tribunal_scenario::Plan;
 
 use super::RunSummary;

@@ -540,7 +540,7 @@ mod tests {
     }
 
     #[test]
-    fn without_compaction_a_later_record_of_the_key_excuses_nothing() {
+    fn without_compaction_a_later_record_of_the_key_allows_nothing() {
         assert_eq!(overwritten(false).violated(), 2);
     }
 }

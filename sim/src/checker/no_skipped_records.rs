@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reset_of_another_time_does_not_excuse_a_jump() {
+    fn a_reset_of_another_time_does_not_allow_a_jump() {
         let mut sample = reading(&[(0, 0, 0), (5, 0, 3)]);
         let at = Instant::from_nanos(3_500_000_000);
         sample.history.readers[0].resets.push(Reset { at, partition: 0, from: Offset(1), to: Offset(5) });

@@ -477,7 +477,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recent_cut_excuses_only_the_batches_that_were_cut() {
+    fn a_recent_cut_allows_only_the_batches_that_were_cut() {
         // Broker 2 had a batch of this epoch at offset 1. Its disk has one of epoch 0 there.
         let violated = |epoch: i32| {
             let mut sample = two_alike();

@@ -106,7 +106,7 @@ fn allowed_by(variant: &Variant, guarantee: &str) -> String {
 #[test]
 fn the_number_of_losses_does_not_change_the_verdict() {
     let of = |partitions: &str| {
-        let artifact = judged("hundred-and-one-excuses.toml", &[("partitions = 101", partitions)], &[1]);
+        let artifact = judged("hundred-and-one-causes.toml", &[("partitions = 101", partitions)], &[1]);
         artifact.variants[0]
             .verdicts
             .iter()

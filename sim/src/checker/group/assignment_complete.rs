@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn lost_controllers_excuse_a_second_round_only_if_the_coordinator_went_down_before_it_was_due() {
+    fn lost_controllers_allow_a_second_round_only_if_the_coordinator_went_down_before_it_was_due() {
         let verdict = |assignor: &str, down: Option<u64>, lost: u64| {
             let mut sample = held_back(assignor, 10, Some(20));
             if let Some(down) = down {

@@ -548,7 +548,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_reason_does_not_excuse_the_calm_before_it() {
+    fn a_later_reason_does_not_allow_the_calm_before_it() {
         let mut sample = sample();
         sample.drop_timeouts();
         sample.life("billing-0", "a");

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn lost_controllers_excuse_no_rebalance_that_was_overdue_before() {
+    fn lost_controllers_allow_no_rebalance_that_was_overdue_before() {
         let verdict = |lost: u64| {
             let mut sample = GroupSample::new();
             sample.joined(1, "a", None);
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_log_of_the_group_that_awaits_an_operator_excuses_a_rebalance() {
+    fn only_the_log_of_the_group_that_awaits_an_operator_allows_a_rebalance() {
         use tribunal_engine::event::ElectionReason;
         use tribunal_engine::id::TopicPartition;
         use tribunal_engine::offset::Offset;

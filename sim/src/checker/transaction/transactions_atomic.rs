@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unclean_election_does_not_excuse_that_a_record_is_read_against_its_marker() {
+    fn an_unclean_election_does_not_allow_that_a_record_is_read_against_its_marker() {
         let is_allowed = |committed: bool| {
             let mut run = TransactionSample::new();
             run.transaction(1, TransactionEnd::Aborted(None));

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 use tribunal_results::Cause;
-use tribunal_results::artifact::GroupCauses;
 use tribunal_results::artifact::{
-    Backlog, GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand,
+    Backlog, GroupCauses, GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand,
 };
 use tribunal_scenario::Plan;
 

@@ -211,7 +211,7 @@ fn a_loss_under_acks_all_is_broken_if_fewer_copies_than_the_minimum_went_with_th
 }
 
 #[test]
-fn copies_that_went_one_after_the_other_and_were_made_anew_excuse_no_loss() {
+fn copies_that_went_one_after_the_other_and_were_made_anew_allow_no_loss() {
     let lose = |copied: bool| {
         let mut sample = Sample::new();
         acked_on(&mut sample, Acks::All, &[1, 2, 3], &[1, 2, 3]);
@@ -381,7 +381,7 @@ fn a_loss_on_a_full_disk_is_broken() {
 }
 
 #[test]
-fn rot_excuses_replicas_that_differ_and_a_cluster_that_does_not_come_back() {
+fn rot_allows_replicas_that_differ_and_a_cluster_that_does_not_come_back() {
     for (action, allowed) in [("disk-corrupt", true), ("disk-full", false)] {
         let mut sample = Sample::new();
         disk_fault(&mut sample, action, 1);
@@ -411,7 +411,7 @@ fn a_record_may_be_missing_once_a_leader_has_served_corrupted_records() {
 }
 
 #[test]
-fn rot_excuses_a_record_that_is_read_where_no_leader_has_put_it() {
+fn rot_allows_a_record_that_is_read_where_no_leader_has_put_it() {
     // Eight records are acknowledged, and six of them committed. The reader gets the first, and then another one.
     let judged = |action: &str, (offset, sequence): (i64, u64), guarantee| {
         let mut sample = Sample::new();
@@ -453,7 +453,7 @@ fn a_fault_of_disks_that_changed_nothing_tests_nothing() {
 }
 
 #[test]
-fn bytes_missing_after_a_plain_crash_excuse_nothing() {
+fn bytes_missing_after_a_plain_crash_allow_nothing() {
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::All, &[1], &[1]);
     sample.process(1, ClusterEventKind::Crashed);
@@ -804,7 +804,7 @@ fn the_high_watermark_may_go_back_only_if_committed_records_were_given_up() {
 }
 
 #[test]
-fn an_unclean_election_excuses_what_it_took_though_another_follows() {
+fn an_unclean_election_allows_what_it_took_though_another_follows() {
     let mut sample = after_unclean_election();
     while sample.tick() < Instant::from_nanos(41_000_000_000) {}
     sample.elects_uncleanly(2, 2);
@@ -813,7 +813,7 @@ fn an_unclean_election_excuses_what_it_took_though_another_follows() {
 }
 
 #[test]
-fn a_hundred_excuses_are_as_good_as_a_hundred_and_one() {
+fn a_hundred_causes_are_as_good_as_a_hundred_and_one() {
     for losses in [1, 100, 101, 1_000] {
         let mut sample = Sample::new();
         let careless = sample.producer(Acks::None);

@@ -273,7 +273,7 @@ topic.bills = { partitions = 1, replication = 3 }"#;
 }
 
 #[test]
-fn a_harmless_fault_does_not_excuse_what_a_quota_holds_up() {
+fn a_harmless_fault_does_not_allow_what_a_quota_holds_up() {
     let fault = r#"fault.k = { at = "2s", for = "1s", action = "slow-link", target = "link(consumer billing, broker 1)", latency = "1ms" }"#;
     let limited = [("\"50/s\"", "\"50/s\"\nquota = \"1kB/s\"")];
     for seed in 1..=3 {

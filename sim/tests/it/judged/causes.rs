@@ -44,19 +44,19 @@ fn an_offset_that_was_used_again_stays_broken() {
 }
 
 #[test]
-fn a_later_unclean_election_excuses_nothing() {
+fn a_later_unclean_election_allows_nothing() {
     assert_broken("duplicates", &[], "no-duplicates");
     assert_broken("torn", &[], "transactions-atomic");
     assert_broken("missing-result", &[], "exactly-once-processing");
 }
 
 #[test]
-fn an_unclean_election_excuses_nothing_behind_what_older_leaders_wrote() {
+fn an_unclean_election_allows_nothing_behind_what_older_leaders_wrote() {
     assert_broken("duplicates", &[("at = \"18s\"", "at = \"1s\"")], "no-duplicates");
 }
 
 #[test]
-fn an_unclean_election_excuses_no_open_transaction_whose_marker_it_did_not_take() {
+fn an_unclean_election_allows_no_open_transaction_whose_marker_it_did_not_take() {
     assert_broken("open-transaction", &[], "transactions-end");
 }
 
@@ -96,7 +96,7 @@ fn an_unclean_election_is_not_blamed_for_offsets_that_every_coordinator_had_lost
 }
 
 #[test]
-fn rot_in_another_topic_excuses_no_stuck_sends() {
+fn rot_in_another_topic_allows_no_stuck_sends() {
     assert_broken("stuck-sends", &[], "recovers");
 }
 

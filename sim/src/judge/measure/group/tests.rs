@@ -250,7 +250,7 @@ fn a_takeover_counts_from_a_cut_that_healed_just_before_the_session_ended() {
 }
 
 #[test]
-fn a_pause_in_turns_excuses_a_member_only_for_its_own_turn() {
+fn a_pause_in_turns_allows_a_member_only_for_its_own_turn() {
     let mut sample = GroupSample::new();
     let life = sample.life("billing-0", "a");
     sample.owns(life, 0, 1, (1_000, None));
