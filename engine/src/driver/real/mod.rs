@@ -36,6 +36,7 @@ pub use directory::{CLEAN_SHUTDOWN, DataDirectory, Identity, META, OpenError};
 pub use disk::FileDisk;
 pub use entropy::{incarnation, seed};
 use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
 pub use input::FileLimit;
 pub use limits::raise_file_limit;
 pub use links::BrokenLink;
@@ -119,18 +120,23 @@ impl LocalSpawner {
             work.as_mut().poll(context)
         }))
     }
-}
 
-impl Spawner for LocalSpawner {
-    const HAS_THREADS: bool = true;
-
-    fn spawn(&self, _name: &'static str, task: impl Future<Output = ()> + 'static) {
+    /// Not generic, so that tokio's code for a task is compiled once, and not for each of a hundred kinds of task.
+    fn spawn_boxed(&self, task: LocalBoxFuture<'static, ()>) {
         let panicked = self.panicked.clone();
         tokio::task::spawn_local(async move {
             if AssertUnwindSafe(task).catch_unwind().await.is_err() {
                 panicked.notify_one();
             }
         });
+    }
+}
+
+impl Spawner for LocalSpawner {
+    const HAS_THREADS: bool = true;
+
+    fn spawn(&self, _name: &'static str, task: impl Future<Output = ()> + 'static) {
+        self.spawn_boxed(Box::pin(task));
     }
 
     fn compute<T: Send + 'static>(
