@@ -52,8 +52,8 @@ codes! {
     UNKNOWN_KEY = "T005" local "unknown key or table":
         "Unknown keys are errors, because a misspelled fault would silently not happen. Kafka settings go in \
          `config = { ... }` of the cluster, topic, producer or consumer.";
-    NOT_BUILT = "T006" local "part of the format, but not implemented yet":
-        "This version of Tribunal does not implement this feature. Ignoring it would make the verdicts \
+    NOT_BUILT = "T006" local "a Kafka setting that is not implemented yet":
+        "This version of Tribunal does not implement this setting. Ignoring it would make the verdicts \
          misleading, so it is rejected. Remove it, or use a version that supports it.";
     WRONG_TYPE = "T007" local "a value of the wrong type":
         "The key takes a different type of value. Strings go in quotes, lists in brackets and tables in \

@@ -120,12 +120,6 @@ impl Claim {
         };
         match tokens.peek() {
             None => Ok(claim),
-            Some(Token::Word(word @ ("by" | "within"))) => Err(TextProblem::new(
-                codes::NOT_BUILT,
-                tokens.remainder(),
-                format!("`{word} ...` after a guarantee is part of the format but not implemented yet"),
-            )
-            .label("not implemented yet")),
             Some(_) => Err(tokens.unexpected(codes::BAD_EXPECTATION, "the end of the expectation")),
         }
     }
@@ -221,13 +215,10 @@ mod tests {
     }
 
     #[test]
-    fn a_deadline_is_named_as_not_built() {
-        assert_eq!(
-            Claim::parse("holds recovers within 15s of x.end").expect_err("not built").code.id,
-            "T006"
-        );
-        let by_end = Claim::parse("holds replicas-identical-below-hw by end");
-        assert_eq!(by_end.expect_err("not built").code.id, "T006");
+    fn nothing_may_follow_a_guarantee() {
+        for text in ["holds recovers within 15s of x.end", "holds replicas-identical-below-hw by end"] {
+            assert_eq!(Claim::parse(text).expect_err("invalid").code.id, "T019");
+        }
     }
 
     #[test]

@@ -413,9 +413,6 @@ guarantees! {
     }
 }
 
-/// Guarantees of the format that are not built yet.
-pub(crate) const NOT_BUILT: &[&str] = &["no-backwards-reads", "no-read-of-truncated-record"];
-
 impl Guarantee {
     /// The name in scenario files and reports.
     #[must_use]
@@ -545,7 +542,6 @@ mod tests {
     fn every_guarantee_is_found_by_its_name() {
         for guarantee in Guarantee::ALL {
             assert_eq!(Guarantee::named(guarantee.name()), Some(*guarantee));
-            assert!(!NOT_BUILT.contains(&guarantee.name()));
         }
     }
 }

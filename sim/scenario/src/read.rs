@@ -262,11 +262,6 @@ impl<'t> Section<'t> {
     }
 
     pub(crate) fn duration_range(&self, sink: &mut Sink<'_>, key: &str) -> Option<DurationRange> {
-        let node = self.node(key)?;
-        if let Kind::Table(table) = &node.kind {
-            shape_not_built(sink, node, table, &self.path_of(key));
-            return None;
-        }
         self.quantity(sink, key, "a duration", ["ms", "s"], |text| {
             units::range(text, units::duration).map(|(min, max)| DurationRange { min, max })
         })
@@ -282,10 +277,6 @@ impl<'t> Section<'t> {
         let Kind::Table(table) = &entry.node.kind else {
             return self.duration_range(sink, key).map(Distribution::Range);
         };
-        if table.get("exp").is_some() || table.get("pick").is_some() {
-            shape_not_built(sink, &entry.node, table, &self.path_of(key));
-            return None;
-        }
         let path = self.path_of(key);
         let shape = Section { path: &path, table, head: entry.key_span };
         shape.check_keys(sink, DISTRIBUTION);
@@ -303,14 +294,4 @@ impl<'t> Section<'t> {
         }
         Some(Distribution::Shape { p50, p99, max })
     }
-}
-
-fn shape_not_built(sink: &mut Sink<'_>, node: &Node, table: &Table, path: &str) {
-    let form = table.entries.first().map_or("shape", |entry| entry.key.as_str());
-    let message = format!(
-        "the distribution `{{ {form} = ... }}` of `{path}` is part of the format but not implemented \
-            yet"
-    );
-    let problem = TextProblem::new(codes::NOT_BUILT, 0..0, message).label("not implemented yet");
-    sink.push(node.span, problem.help("a range works: \"1ms..4ms\""));
 }

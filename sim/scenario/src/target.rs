@@ -76,7 +76,7 @@ pub enum Target {
 pub struct TargetExpr(pub Vec<Target>);
 
 const WITH_PARTITION: &[&str] = &["leader", "followers", "any-follower", "isr"];
-const BUILT: &[&str] = &[
+const FORMS: &[&str] = &[
     "broker",
     "leader",
     "followers",
@@ -103,7 +103,6 @@ const BUILT: &[&str] = &[
     "site",
     "mirror",
 ];
-const NOT_BUILT: &[&str] = &["one"];
 
 impl fmt::Display for Target {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -215,16 +214,6 @@ impl Target {
             Some(_) => Err(tokens.unexpected(codes::BAD_TARGET, "the end of the target")),
         }
     }
-}
-
-fn not_built(form: &str, at: std::ops::Range<usize>) -> TextProblem {
-    TextProblem::new(
-        codes::NOT_BUILT,
-        at,
-        format!("the target `{form}` is part of the format but not implemented yet"),
-    )
-    .label("not implemented yet")
-    .help(format!("implemented: {}", list(BUILT.iter().copied())))
 }
 
 /// A target, without the machines of each set that follows an `except`.
@@ -352,15 +341,14 @@ fn single(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
                 _ => Target::Isr(partition),
             })
         }
-        _ if NOT_BUILT.contains(&word) => Err(not_built(word, at)),
         _ => Err(TextProblem::new(code, at, format!("`{word}` is not a target"))
             .label("unknown target")
-            .help(match nearest(word, BUILT.iter().copied()) {
+            .help(match nearest(word, FORMS.iter().copied()) {
                 _ if numbered(word).is_some() => {
                     format!("did you mean `broker {}`?", numbered(word).unwrap_or_default())
                 }
                 Some(near) => format!("did you mean `{near}`?"),
-                None => format!("targets are {}", list(BUILT.iter().copied())),
+                None => format!("targets are {}", list(FORMS.iter().copied())),
             })),
     }
 }
@@ -431,12 +419,6 @@ mod tests {
     fn a_misspelt_target_gets_a_suggestion() {
         let problem = Target::parse("laeder(orders/0)").expect_err("misspelt");
         assert_eq!((problem.code.id, problem.help.as_deref()), ("T015", Some("did you mean `leader`?")));
-    }
-
-    #[test]
-    fn a_target_that_is_not_built_is_named() {
-        let problem = Target::parse("one").expect_err("not built");
-        assert_eq!(problem.code.id, "T006");
     }
 
     #[test]

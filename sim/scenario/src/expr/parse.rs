@@ -32,12 +32,6 @@ pub(crate) fn parse_at(tokens: &mut Tokens<'_>) -> Result<Expr, TextProblem> {
     let expr = disjunction(tokens, 0)?;
     match tokens.peek() {
         None => Ok(expr),
-        Some(Token::Word(word @ ("within" | "for"))) => Err(TextProblem::new(
-            codes::NOT_BUILT,
-            tokens.remainder(),
-            format!("`{word} ...` in an expression is part of the format but not implemented yet"),
-        )
-        .label("not implemented yet")),
         Some(token) => {
             let problem =
                 tokens.unexpected(codes::BAD_EXPRESSION, "`and`, `or` or the end of the expression");

@@ -7,7 +7,7 @@ use super::measure::{Make, Quantity, TABLE};
 use crate::diagnostic::{TextProblem, list, nearest};
 use crate::guarantee::Guarantee;
 use crate::lexer::{Token, Tokens};
-use crate::{codes, guarantee, units};
+use crate::{codes, units};
 
 /// Names that are no rows of the table of measures: percentiles, and the largest value.
 const OTHERS: &[&str] = &["p50", "p90", "p95", "p99", "p99.9", "max"];
@@ -16,8 +16,6 @@ const OTHERS: &[&str] = &["p50", "p90", "p95", "p99", "p99.9", "max"];
 fn names() -> impl Iterator<Item = &'static str> + Clone {
     TABLE.chunk_by(|row, next| row.name == next.name).map(|rows| rows[0].name).chain(OTHERS.iter().copied())
 }
-
-const METRICS_NOT_BUILT: &[&str] = &["consume"];
 
 /// Reads one side of a comparison.
 pub(super) fn term(tokens: &mut Tokens<'_>) -> Result<(Term, ValueType), TextProblem> {
@@ -153,19 +151,7 @@ fn of_group(tokens: &mut Tokens<'_>) -> Result<String, TextProblem> {
 }
 
 fn of_partition(tokens: &mut Tokens<'_>) -> Result<tribunal_engine::id::TopicPartition, TextProblem> {
-    in_parentheses(tokens, |tokens| {
-        let partition = tokens.partition(codes::BAD_EXPRESSION)?;
-        if tokens.peek() == Some(Token::Symbol(",")) {
-            return Err(TextProblem::new(
-                codes::NOT_BUILT,
-                tokens.here().start..tokens.remainder().end,
-                "measuring for one client only is part of the format but not implemented yet",
-            )
-            .label("not implemented yet")
-            .help(format!("without the client it is measured over all of them: `({partition})`")));
-        }
-        Ok(partition)
-    })
+    in_parentheses(tokens, |tokens| tokens.partition(codes::BAD_EXPRESSION))
 }
 
 fn metric(tokens: &mut Tokens<'_>) -> Result<Metric, TextProblem> {
@@ -173,12 +159,6 @@ fn metric(tokens: &mut Tokens<'_>) -> Result<Metric, TextProblem> {
     match word {
         "produce" => Ok(Metric::Produce),
         "end-to-end" => Ok(Metric::EndToEnd),
-        _ if METRICS_NOT_BUILT.contains(&word) => Err(TextProblem::new(
-            codes::NOT_BUILT,
-            at,
-            format!("the latency `{word}` is part of the format but not implemented yet"),
-        )
-        .label("not implemented yet")),
         _ => Err(TextProblem::new(codes::BAD_EXPRESSION, at, format!("`{word}` is not a latency"))
             .label("unknown latency")
             .help("latencies are `produce` and `end-to-end`")),
@@ -186,7 +166,7 @@ fn metric(tokens: &mut Tokens<'_>) -> Result<Metric, TextProblem> {
 }
 
 fn max(tokens: &mut Tokens<'_>) -> Result<MaxOf, TextProblem> {
-    let metric_words = ["produce", "consume", "end-to-end"];
+    let metric_words = ["produce", "end-to-end"];
     if tokens.peek().is_some_and(|token| metric_words.contains(&token.text())) {
         return metric(tokens).map(MaxOf::Metric);
     }
@@ -225,14 +205,6 @@ fn percentile(word: &str) -> Option<u16> {
 pub(crate) fn guarantee(name: &str, at: Range<usize>) -> Result<Guarantee, TextProblem> {
     if let Some(guarantee) = Guarantee::named(name) {
         return Ok(guarantee);
-    }
-    if guarantee::NOT_BUILT.contains(&name) {
-        return Err(TextProblem::new(
-            codes::NOT_BUILT,
-            at,
-            format!("the guarantee `{name}` is part of the format but not implemented yet"),
-        )
-        .label("not implemented yet"));
     }
     let names = Guarantee::ALL.iter().map(|guarantee| guarantee.name());
     Err(TextProblem::new(codes::BAD_EXPECTATION, at, format!("`{name}` is not a guarantee"))
