@@ -2,18 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::load::Load;
 use crate::codes;
 use crate::diagnostic::{Sink, TextProblem};
-use crate::plan::OPERATOR;
+use crate::plan::{Client, OPERATOR};
 use crate::read::Section;
 use crate::tree::shorten;
 
 /// Notes tables whose hosts would have a name that is taken.
-pub(super) fn check(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load) {
+pub(super) fn check<'a>(sink: &mut Sink<'_>, top: &Section<'_>, clients: impl Iterator<Item = Client<'a>>) {
     let mut taken: BTreeMap<String, String> = BTreeMap::new();
     taken.insert(OPERATOR.to_owned(), "Tribunal's own clients".to_owned());
-    for client in load.clients() {
+    for client in clients {
         let (kind, name, hosts) = (client.kind(), client.name(), client.hosts());
         let clash = hosts.iter().find_map(|host| {
             let owner = taken.get(host).cloned();

@@ -205,8 +205,8 @@ impl Site {
         Site { file, cluster, protocol, settings, load, marks }
     }
 
-    /// Counts the clients that faults add, and checks the names of all.
-    fn add_clients(&mut self, sink: &mut Sink<'_>, faults: &[FaultPlan], duration: Duration) {
+    /// Counts the clients that faults add.
+    fn add_clients(&mut self, faults: &[FaultPlan], duration: Duration) {
         for consumer in &mut self.load.consumers {
             if let Some(group) = &mut consumer.group {
                 group.added_max = fault::added_members(faults, &consumer.name, duration);
@@ -215,8 +215,6 @@ impl Site {
         for stream in &mut self.load.streams {
             stream.added_max = fault::added_members(faults, &stream.name, duration);
         }
-        hosts::check(sink, &section_of(&self.file), &self.load);
-        group::one_table_each(sink, &section_of(&self.file), &self.load.consumers);
     }
 }
 
@@ -234,7 +232,12 @@ fn plan(
     let mut sites: Vec<Site> = files.into_iter().map(|file| Site::read(sink, file, run)).collect();
     let shared = sites::shared(sink, &top, names, &mut sites, run);
     let duration = run.map(|run| run.duration).unwrap_or_default();
-    sites.iter_mut().for_each(|site| site.add_clients(sink, &shared.faults, duration));
+    for (index, site) in sites.iter_mut().enumerate() {
+        site.add_clients(&shared.faults, duration);
+        let clients = site.load.clients().chain(shared.mirrors_in(index));
+        hosts::check(sink, &section_of(&site.file), clients);
+        group::one_table_each(sink, &section_of(&site.file), &site.load.consumers);
+    }
     // A table with an error is missing in the plan, and expectations that name it would be called wrong, too.
     let fault_tables = top.node("fault").and_then(Node::table).map_or(0, |table| table.entries.len());
     if sink.has_errors()

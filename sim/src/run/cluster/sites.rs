@@ -93,12 +93,17 @@ impl Cluster {
         self.plan.sites.names.iter().position(|known| known == name).unwrap_or(0)
     }
 
+    /// The name under which other hosts reach a host of this site.
+    pub(in crate::run) fn address(&self, host: &str) -> String {
+        in_site(&self.plan, host)
+    }
+
     pub(super) fn endpoint(&self, node: NodeId) -> Endpoint {
-        Endpoint::new(&in_site(&self.plan, &host_name(node)), PORT)
+        Endpoint::new(&self.address(&host_name(node)), PORT)
     }
 
     pub(super) fn controller_endpoint(&self, node: NodeId) -> Endpoint {
-        Endpoint::new(&in_site(&self.plan, &host_name(node)), CONTROLLER_PORT)
+        Endpoint::new(&self.address(&host_name(node)), CONTROLLER_PORT)
     }
 
     /// Other sites hear when a fault begins and ends. To them, its targets are not their own machines.

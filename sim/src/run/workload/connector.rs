@@ -97,12 +97,14 @@ fn start(
 ) -> Shared {
     let handle = load.handle.clone();
     let shared = Shared::new(&connector.workload, move || handle.now());
-    let (own, journal) = (connector.clone(), shared.clone());
+    let database = cluster.address(&connector.database_host());
+    let (address, workload, journal) = (database.clone(), connector.workload.clone(), shared.clone());
     run(cluster, &connector.database_host(), async move |platform, rng| {
-        serve(platform, &own.database_host(), &own.workload, &journal, rng, stop_at).await;
+        serve(platform, &address, &workload, &journal, rng, stop_at).await;
     });
     let process = Process {
         connector: connector.clone(),
+        database,
         variant: plan.protocol,
         members: cluster.members().clone(),
         shared: shared.clone(),
@@ -128,6 +130,8 @@ pub(super) fn run(cluster: &mut Cluster, host: &str, process: impl AsyncFn(SimPl
 
 struct Process {
     connector: ConnectorPlan,
+    /// The address of its database's host.
+    database: String,
     variant: ProtocolVariant,
     members: Members,
     shared: Shared,
@@ -147,12 +151,8 @@ impl Process {
     fn worker(&self, kafka: &Kafka<SimPlatform>) -> Worker<SimPlatform> {
         let (connector, platform) = (&self.connector, kafka.platform());
         let mut settings: Settings = connector.given.clone().into_iter().collect();
-        let database = Client::new(
-            platform.clone(),
-            &connector.database,
-            &connector.database_host(),
-            &connector.workload,
-        );
+        let database =
+            Client::new(platform.clone(), &connector.database, &self.database, &connector.workload);
         let capture = Capture::new(platform.clock().clone(), database, CaptureConfig::new(&mut settings))
             .with_variant(self.variant);
         let mut worker = Worker::new(kafka, connector.worker.clone());

@@ -194,3 +194,28 @@ fn a_site_that_returns_has_an_outage_until_its_producers_write_again() {
     let outage = artifact.variants[0].figures.longest_outage.as_ref().expect("an outage");
     assert!(outage.end_ns - outage.start_ns > 3_000_000_000, "{outage:?}");
 }
+
+#[test]
+fn a_connector_runs_in_either_site_and_is_judged_there() {
+    for site in ["east", "west"] {
+        let tables = format!(
+            r#"
+[database.shop]
+site = "{site}"
+tables = {{ stock = 0 }}
+rate = "20/s"
+mix = {{ insert = 1 }}
+
+[connector.capture]
+site = "{site}"
+class = "postgres-source"
+database = "shop"
+
+[topic.orders]"#
+        );
+        let killed = r#"killed = { at = "5s", action = "crash", target = "worker(capture)", for = "1s" }"#;
+        let artifact = with(&[killed], &[("[topic.orders]", &tables)]);
+        let arrives = verdict(&artifact.variants[0], "every-change-arrives");
+        assert!(arrives.outcome == Outcome::Held && arrives.checked > 200, "{site}: {arrives:?}");
+    }
+}

@@ -10,7 +10,7 @@ use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem, suggest};
 use super::super::include::lay_over;
 use super::super::limits::SITES_MAX;
-use super::super::plan::{FaultPlan, Plan, RunSettings, Setting, Sites};
+use super::super::plan::{Client, FaultPlan, Plan, RunSettings, Setting, Sites};
 use super::super::read::Section;
 use super::super::schema::{Key, Type};
 use super::super::tree::{Entry, Kind, Node, Table, shorten};
@@ -167,6 +167,11 @@ pub(super) fn shared(
 }
 
 impl Shared {
+    /// The mirrors that run in a site.
+    pub(super) fn mirrors_in(&self, site: usize) -> impl Iterator<Item = Client<'_>> {
+        self.sites.mirrors.iter().filter(move |mirror| mirror.site == site).map(Client::Mirror)
+    }
+
     /// The faults and the sites, as the plan of one site has them.
     pub(super) fn for_site(&self, own: usize) -> (Vec<FaultPlan>, Sites) {
         let faults = self.faults.iter().zip(&self.sites.of_faults);
