@@ -238,6 +238,24 @@ in_browser() {
     reports/tests/browser/run.sh "target/ci/browser/$1/report.html" "target/ci/browser/$1/screenshots"
 }
 
+# Installs the command as users do, from the last commit and from packages, and runs the demo outside the checkout.
+part_install() {
+    local outside crate patches=()
+    outside=$(mktemp -d)
+    cargo install --locked --git "file://$PWD" --root "$outside/git" tribunal
+    (cd "$outside" && git/bin/tribunal demo)
+    cargo package --workspace --exclude tribunal-bench --locked --no-verify --target-dir "$outside"
+    for crate in "$outside"/package/*.crate; do tar -xf "$crate" -C "$outside"; done
+    for crate in "$outside"/tribunal-[a-z]*-*/; do
+        crate=$(basename "$crate")
+        patches+=(--config "patch.crates-io.${crate%-*}.path='$outside/$crate'")
+    done
+    # Only the contents of the packages matter here, so they are not optimised.
+    (cd "$outside" && cargo install --config profile.release.opt-level=0 "${patches[@]}" --path tribunal-[0-9]* --root packaged)
+    (cd "$outside" && packaged/bin/tribunal demo)
+    rm -rf "$outside"
+}
+
 part_browser() {
     build "$1"
     if [ "$1" = sample ]; then

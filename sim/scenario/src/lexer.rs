@@ -108,11 +108,6 @@ impl<'t> Tokens<'t> {
         self.next.checked_sub(1).and_then(|last| self.tokens.get(last)).map_or(0, |(_, at)| at.end)
     }
 
-    /// From the start of the next token to the end of the text.
-    pub(crate) fn remainder(&self) -> Range<usize> {
-        self.here().start..self.text.trim_end().len().max(self.here().start)
-    }
-
     /// `expected WHAT, found TOKEN` at the next token.
     pub(crate) fn unexpected(&self, code: &'static super::codes::Code, expected: &str) -> TextProblem {
         let found = match self.peek() {

@@ -129,7 +129,6 @@ pub(crate) fn planned(text: &str) -> Scenario {
 
 /// The files of the lessons, the known bugs and the regressions.
 #[cfg(test)]
-#[expect(clippy::disallowed_methods, reason = "their order does not matter")]
 pub(crate) fn example_files() -> Vec<std::path::PathBuf> {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let folders = ["scenarios", "scenarios/museum", "sim/tests/regressions"];

@@ -196,7 +196,7 @@ impl Quorum {
             ClusterEventKind::Started => voter.started = Some(at),
             ClusterEventKind::DiskFailed => voter.failures += 1,
             ClusterEventKind::Crashed | ClusterEventKind::PowerLost | ClusterEventKind::Stopped => {
-                voter.leads = false
+                voter.leads = false;
             }
             _ => return,
         }

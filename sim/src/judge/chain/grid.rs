@@ -193,13 +193,13 @@ fn role(
     for cluster_event in past.filter(|cluster_event| cluster_event.node == Some(broker)) {
         match &cluster_event.what {
             ClusterEventKind::Event(Event::BecameLeader { partition, .. }) if partition == wanted => {
-                role = "leader"
+                role = "leader";
             }
             ClusterEventKind::Event(Event::BecameFollower { partition, .. }) if partition == wanted => {
-                role = "follower"
+                role = "follower";
             }
             ClusterEventKind::Crashed | ClusterEventKind::Stopped | ClusterEventKind::PowerLost => {
-                role = "down"
+                role = "down";
             }
             ClusterEventKind::Started => (role, since) = ("follower", Some(cluster_event.at)),
             _ => {}

@@ -47,15 +47,15 @@ impl Life {
     fn take(&mut self, broker: NodeId, node: Option<NodeId>, what: &ClusterEventKind) {
         match what {
             ClusterEventKind::Event(Event::BrokerFenced { broker: about }) if *about == broker => {
-                self.fenced = true
+                self.fenced = true;
             }
             ClusterEventKind::Event(Event::BrokerUnfenced { broker: about }) if *about == broker => {
-                self.fenced = false
+                self.fenced = false;
             }
             _ if node != Some(broker) => {}
             ClusterEventKind::Started => *self = Life { fenced: self.fenced, ..Life::default() },
             ClusterEventKind::Crashed | ClusterEventKind::Stopped | ClusterEventKind::PowerLost => {
-                (self.down, self.paused) = (true, false)
+                (self.down, self.paused) = (true, false);
             }
             ClusterEventKind::Paused => self.paused = true,
             ClusterEventKind::Resumed => self.paused = false,

@@ -21,7 +21,7 @@ pub(super) fn too_few(view: &ClusterView, nodes: &[NodeId], needed: usize, time:
             ClusterEventKind::Crashed | ClusterEventKind::PowerLost | ClusterEventKind::Stopped
                 if !down.contains(&node) =>
             {
-                down.push(node)
+                down.push(node);
             }
             ClusterEventKind::Started => down.retain(|one| *one != node),
             _ => continue,
