@@ -598,9 +598,9 @@ pub const WORDS: &[Word] = &[
         word: "scenario",
         also: &["scenarios", "lesson", "known bug", "injected bug", "planted bug", "museum", "regression"],
         meaning: "A file that describes a test: a cluster, its settings and load, the faults, and the \
-                  results you expect. Of the built-in ones, a lesson shows a behavior of Kafka, a known bug \
-                  (in museum/) injects a protocol bug on purpose, and a regression reproduces a fixed bug of \
-                  Tribunal.",
+                  results you expect. Of the built-in ones, a lesson shows a behavior of Kafka, and a known \
+                  bug (in museum/) injects a protocol bug on purpose. A regression reproduces a fixed bug of \
+                  Tribunal, and is one of its tests.",
         kafka: "",
     },
     Word {
