@@ -48,7 +48,7 @@ pub(super) const FAULT: &TableKeys = &TableKeys::new(
             .default("\"100%\"")
             .note("It applies each time."),
         Key::new("pick", Type::Picks(injection::PICK), "One of several actions, chosen at random by weight")
-            .note("Each firing chooses anew."),
+            .note("Each firing chooses again."),
         injection::ACTION.otherwise("required without `pick`"),
         injection::FOR,
         Key::new("optional", Type::Boolean, "Whether it is acceptable that the fault never fires")
