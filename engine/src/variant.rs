@@ -206,6 +206,37 @@ pub enum Flushes {
     Shared,
 }
 
+/// Which batches of a producer a replica recognizes among those that it knows only from a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum SnapshotBatches {
+    /// The last one, which is all that Kafka's snapshots hold.
+    #[default]
+    Last,
+    /// As many as the producer can have in flight.
+    InFlight,
+}
+
+/// Which end of a partition a new leader reports in Fetch responses while its high watermark is stale.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum StaleEnd {
+    /// That high watermark, although it can be below records that were acknowledged.
+    #[default]
+    HighWatermark,
+    /// The start offset of its epoch, so that a client that reads to the end does not stop early.
+    EpochStart,
+}
+
+/// How an idempotent producer treats its sequence numbers. Unlike the other knobs, it belongs to a client.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Sequencing {
+    /// It never risks a duplicate or a gap: the first batch of an epoch is sent alone, and a batch that may be written keeps its
+    /// number.
+    #[default]
+    Strict,
+    /// As the Java client does, with KAFKA-15591 and KAFKA-14034.
+    Java,
+}
+
 /// When the offsets of a group are forgotten.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum OffsetExpiry {
@@ -288,6 +319,10 @@ pub struct ProtocolVariant {
     pub controller_change: ControllerChange,
     /// Whether batches share their syncs.
     pub flushes: Flushes,
+    /// Which retries a replica recognizes after a restart.
+    pub snapshot_batches: SnapshotBatches,
+    /// Which end a new leader reports to consumers.
+    pub stale_end: StaleEnd,
     /// The controller compares leader, leader epoch and partition epoch of a proposed ISR with its own (KIP-497).
     pub partition_epoch_check: Guard,
     /// The controller compares the broker epochs of the members of a proposed ISR with the registered ones (KIP-903).
@@ -368,6 +403,8 @@ impl ProtocolVariant {
         leader_start: LeaderStart::EpochSynced,
         controller_change: ControllerChange::AfterFailure,
         flushes: Flushes::Each,
+        snapshot_batches: SnapshotBatches::Last,
+        stale_end: StaleEnd::HighWatermark,
         partition_epoch_check: Guard::On,
         broker_epoch_check: Guard::On,
         quorum_memory: QuorumMemory::Safe,
@@ -407,6 +444,8 @@ impl ProtocolVariant {
         leader_start: LeaderStart::AtOnce,
         controller_change: ControllerChange::AtOnce,
         flushes: Flushes::Shared,
+        snapshot_batches: SnapshotBatches::InFlight,
+        stale_end: StaleEnd::EpochStart,
         last_resort: LastResort::LongestLog,
         quorum_memory: QuorumMemory::CommittedNoted,
         ..ProtocolVariant::SAFE
@@ -422,7 +461,7 @@ impl ProtocolVariant {
              leader, whereas Kafka elects the last leader with what is left of its log. New leaders respond to followers \
              immediately, whereas Kafka's fsync a file first, and they do not wait for an unresponsive controller. Small \
              batches share writes, several requests of an idempotent producer are served at once, and with `flush.messages` \
-             batches share fsyncs",
+             batches share fsyncs. Restarted brokers recognize more retries, and new leaders report no stale end of a partition",
         ),
         (
             "transactions-without-epochs",

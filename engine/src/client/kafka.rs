@@ -30,12 +30,14 @@ use crate::config::{ConfigErrors, ConsumerConfig, ProducerConfig, Properties};
 use crate::driver::Platform;
 use crate::id::Endpoint;
 use crate::rng::Rng;
+use crate::variant::Sequencing;
 
 /// Starts clients of one cluster.
 pub struct Kafka<P: Platform> {
     platform: P,
     bootstrap: Vec<Endpoint>,
     client_id: String,
+    sequencing: Sequencing,
     rng: RefCell<Rng>,
 }
 
@@ -44,13 +46,26 @@ impl<P: Platform> Kafka<P> {
     /// chance comes from `rng`.
     #[must_use]
     pub fn on(platform: P, bootstrap: Vec<Endpoint>, rng: Rng) -> Kafka<P> {
-        Kafka { platform, bootstrap, client_id: "tribunal".to_owned(), rng: RefCell::new(rng) }
+        Kafka {
+            platform,
+            bootstrap,
+            client_id: "tribunal".to_owned(),
+            sequencing: Sequencing::Strict,
+            rng: RefCell::new(rng),
+        }
     }
 
     /// The `client.id` of clients that are started from now on.
     #[must_use]
     pub fn client_id(self, name: &str) -> Kafka<P> {
         Kafka { client_id: name.to_owned(), ..self }
+    }
+
+    /// How producers that are started from now on treat sequence numbers. A simulation of Kafka's own programs needs Java's way.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sequencing(self, sequencing: Sequencing) -> Kafka<P> {
+        Kafka { sequencing, ..self }
     }
 
     /// Starts an admin client.
@@ -66,6 +81,7 @@ impl<P: Platform> Kafka<P> {
     /// Every setting that does not exist or has a bad value.
     pub fn producer(&self, settings: &[(&str, &str)]) -> Result<Producer<P>, ConfigErrors> {
         let config = ProducerConfig::from_properties(&properties(settings))?;
+        let config = ProducerConfig { sequencing: self.sequencing, ..config };
         let (platform, bootstrap, rng) = self.next();
         Ok(Producer::start(platform, bootstrap, &self.client_id, config, rng))
     }
@@ -114,7 +130,7 @@ impl<P: Platform> Kafka<P> {
     #[must_use]
     pub fn fork(&self) -> Kafka<P> {
         let (platform, bootstrap, rng) = self.next();
-        Kafka::on(platform, bootstrap, rng).client_id(&self.client_id)
+        Kafka::on(platform, bootstrap, rng).client_id(&self.client_id).sequencing(self.sequencing)
     }
 
     fn next(&self) -> (P, Vec<Endpoint>, Rng) {

@@ -14,7 +14,7 @@ use crate::message::Acks;
 use crate::message::Listeners;
 use crate::record::Compression;
 use crate::time::Duration;
-use crate::variant::TransactionProtocol;
+use crate::variant::{Sequencing, TransactionProtocol};
 
 /// Given properties over the table's defaults, for one scope.
 pub(super) struct Lookup<'a> {
@@ -392,6 +392,8 @@ pub struct ProducerConfig {
     pub transactions: TransactionProtocol,
     /// Whether it splits a batch that the broker finds too large. Simulated clients of librdkafka do not.
     pub splits_batches: bool,
+    /// How it treats sequence numbers. Only simulated clients take the risks of Java's.
+    pub sequencing: Sequencing,
 }
 
 impl ProducerConfig {
@@ -437,6 +439,7 @@ impl ProducerConfig {
             transaction_timeout: lookup.millis("transaction.timeout.ms"),
             transactions: TransactionProtocol::EpochEach,
             splits_batches: true,
+            sequencing: Sequencing::Strict,
         }
         .without_idempotence_if_ruled_out(given)?;
         config.check_transactions()?;

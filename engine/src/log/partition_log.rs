@@ -74,6 +74,8 @@ pub struct PartitionLog {
     pub(super) aborted: AbortedIndex,
     /// Offsets of the snapshot files of the producers, ascending.
     pub(super) snapshots: Vec<Offset>,
+    /// The snapshot that the producers were loaded from, if only the last batch of each counts as being in it.
+    pub(super) sparse_snapshot: Option<Offset>,
     pub(super) progress: Progress,
     /// The log start offset.
     pub(super) start: Offset,
@@ -138,6 +140,7 @@ impl PartitionLog {
             producers: ProducerStates::default(),
             aborted: AbortedIndex::default(),
             snapshots: Vec::new(),
+            sparse_snapshot: None,
             progress,
             start,
             lacks_start: false,

@@ -16,7 +16,7 @@
 //!
 //! The value touches no file: [`ProducerStates::encode`] and [`ProducerStates::decode`] are the content of a
 //! `.snapshot` file. Kafka's snapshot keeps the last batch of a producer; this one keeps them all, so that after
-//! a restart every retry is still recognised.
+//! a restart every retry can still be recognised. [`ProducerStates::check_loaded_at`] does as Kafka does.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -307,6 +307,14 @@ impl ProducerStates {
     /// # Errors
     /// [`SequenceError`]: the batch must not be appended.
     pub fn check(&self, batch: &RecordBatch) -> Result<Checked, SequenceError> {
+        self.check_loaded_at(Offset::ZERO, batch)
+    }
+
+    /// The same if only the last batch of each producer is known of those before the offset `snapshot`.
+    ///
+    /// # Errors
+    /// [`SequenceError`]: the batch must not be appended.
+    pub fn check_loaded_at(&self, snapshot: Offset, batch: &RecordBatch) -> Result<Checked, SequenceError> {
         let Some(entry) = self.entries.get(&batch.producer_id()) else { return Ok(Checked::New) };
         let (epoch, first, known) = (batch.producer_epoch(), batch.base_sequence(), entry.last().batch.epoch);
         if epoch < known {
@@ -314,8 +322,11 @@ impl ProducerStates {
         }
         let same =
             |old: &&ProducerBatch| (old.first_sequence, old.last_sequence) == (first, batch.last_sequence());
+        let is_known = |old: &&ProducerBatch| {
+            !entry.recent().any(|later| old.last_offset < later.last_offset && later.last_offset < snapshot)
+        };
         if epoch == known
-            && let Some(old) = entry.recent().find(same)
+            && let Some(old) = entry.recent().find(same).filter(is_known)
         {
             return Ok(Checked::Duplicate(*old));
         }

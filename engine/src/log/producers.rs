@@ -17,6 +17,7 @@ use crate::offset::Offset;
 use crate::record::RecordBatch;
 use crate::storage::{Disk, DiskError, DiskOp, FileName};
 use crate::time::{Duration, Timestamp};
+use crate::variant::SnapshotBatches;
 
 const NAME_SUFFIX: &str = ".snapshot";
 
@@ -32,7 +33,19 @@ impl PartitionLog {
     /// # Errors
     /// [`SequenceError`]: the batch must not be appended.
     pub fn check_producer(&self, batch: &RecordBatch) -> Result<Checked, SequenceError> {
-        self.producers.check(batch)
+        match self.sparse_snapshot {
+            Some(snapshot) => self.producers.check_loaded_at(snapshot, batch),
+            None => self.producers.check(batch),
+        }
+    }
+
+    /// Which retries it recognizes of the batches before the snapshot that it has loaded. Only for a log that was just opened.
+    pub fn recall_from_snapshots(&mut self, batches: SnapshotBatches) {
+        self.sparse_snapshot = (batches == SnapshotBatches::Last).then(|| self.last_snapshot());
+    }
+
+    pub(super) fn last_snapshot(&self) -> Offset {
+        self.snapshots.last().copied().unwrap_or(Offset::ZERO)
     }
 
     /// Nothing below `high_watermark` is cut any more, but after an unclean election.
@@ -89,6 +102,8 @@ impl PartitionLog {
         self.keep_aborted(|last| last < end, io);
         let kept = self.snapshots.partition_point(|snapshot| *snapshot <= end);
         let gone = self.snapshots.split_off(kept);
+        // Kafka loads the last snapshot again.
+        self.sparse_snapshot = self.sparse_snapshot.map(|_| self.last_snapshot());
         self.delete_snapshots(gone, io);
     }
 

@@ -494,7 +494,7 @@ impl PartitionLog {
             known.extend([offsets, times]);
         }
         // The snapshot is the last step of a roll. Without it the indexes may be in the page cache only, and nobody else syncs them.
-        let rolled = self.snapshots.last().copied().unwrap_or(Offset::ZERO);
+        let rolled = self.last_snapshot();
         for segment in self.segments.iter().take(closed).filter(|segment| segment.end > rolled) {
             segment.sync_indexes(&mut io);
             self.sync_aborted_of(segment.base, &mut io);

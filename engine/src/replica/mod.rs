@@ -90,6 +90,7 @@ impl Replica {
     ) -> Replica {
         log.keep_markers(settings.variant.marker_compaction);
         log.share_flushes(settings.variant.flushes);
+        log.recall_from_snapshots(settings.variant.snapshot_batches);
         // Until somebody knows better: what was noted before this boot, the leader, the first fetches of the followers.
         let high_watermark = log.start_offset();
         // If all records were deleted it does not move again, and the producers of their transactions must expire all the same.

@@ -7,7 +7,7 @@ use crate::id::NodeId;
 use crate::message::{DivergingEpoch, FetchPartition};
 use crate::metadata::MetadataImage;
 use crate::offset::Offset;
-use crate::variant::Guard;
+use crate::variant::{Guard, StaleEnd};
 
 /// How far a reader may read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -70,16 +70,20 @@ impl Replica {
 
     /// Where the partition ends, as such a reader is told. A new leader's high watermark may lie below what was acknowledged
     /// before (KIP-207). A reader that comes there has not reached the end, and clients that stop at the end would miss the rest:
-    /// so it is told where the log ended when the epoch began, and gets the records when they are known to be committed.
+    /// with [`StaleEnd::EpochStart`] it is told where the log ended when the epoch began, and gets the records when they are known to be committed.
     #[must_use]
     pub fn told_end(&self, bound: ReadBound) -> Offset {
         match self.leader().map(Leader::start) {
-            Ok(start) if self.high_watermark < start => match bound {
-                ReadBound::LastStableOffset if self.settings.variant.last_stable_offset == Guard::On => {
-                    self.stable_before(start)
+            Ok(start)
+                if self.high_watermark < start && self.settings.variant.stale_end == StaleEnd::EpochStart =>
+            {
+                match bound {
+                    ReadBound::LastStableOffset if self.settings.variant.last_stable_offset == Guard::On => {
+                        self.stable_before(start)
+                    }
+                    _ => start,
                 }
-                _ => start,
-            },
+            }
             _ => self.read_bound(bound),
         }
     }

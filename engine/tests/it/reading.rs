@@ -427,7 +427,11 @@ fn q24_offsets_are_listed_by_end_and_by_time() {
 
 /// Broker 2 leads epoch 1 with a high watermark below what broker 1 acknowledged; broker 3, in sync, is silent.
 fn stale_leader() -> MiniCluster {
-    let mut cluster = cluster(&[("broker.session.timeout.ms", "6000")], &[&[1, 2, 3]]);
+    stale_leader_of(ProtocolVariant::SAFE)
+}
+
+fn stale_leader_of(variant: ProtocolVariant) -> MiniCluster {
+    let mut cluster = cluster_of(variant, &[("broker.session.timeout.ms", "6000")], &[&[1, 2, 3]]);
     produce(&mut cluster, 1, 0, &[1]);
     cluster.cut(2, 3);
     cluster.crash(1);
@@ -444,14 +448,16 @@ fn a_new_leader_does_not_tell_an_end_it_does_not_know() {
 }
 
 #[test]
-fn a_consumer_is_not_told_that_a_partition_ends_where_a_new_leaders_high_watermark_is() {
-    let mut cluster = stale_leader();
-    for isolation_level in [0, 1] {
-        let mut request = fetch(vec![wanted(0, 0)]);
-        request.isolation_level = isolation_level;
-        let read = read(&mut cluster, 2, 12, request).remove(0);
-        assert_eq!((read.error, offsets(&read.records)), (ErrorCode::None, vec![]));
-        assert_eq!((read.high_watermark, read.last_stable_offset), (Offset(1), Offset(1)));
+fn only_a_served_leader_does_not_report_its_stale_high_watermark_as_the_end() {
+    for (variant, end) in [(ProtocolVariant::SERVED, Offset(1)), (ProtocolVariant::SAFE, Offset(0))] {
+        let mut cluster = stale_leader_of(variant);
+        for isolation_level in [0, 1] {
+            let mut request = fetch(vec![wanted(0, 0)]);
+            request.isolation_level = isolation_level;
+            let read = read(&mut cluster, 2, 12, request).remove(0);
+            assert_eq!((read.error, offsets(&read.records)), (ErrorCode::None, vec![]));
+            assert_eq!((read.high_watermark, read.last_stable_offset), (end, end));
+        }
     }
 }
 

@@ -157,7 +157,8 @@ impl<'a, 'r> Ending<'a, 'r> {
     /// What allows that the clients of a table get nothing through, though the cluster may be well.
     pub(super) fn held_up_by_its_own(&self, table: &str) -> Option<Allowance> {
         let run = self.run;
-        run.stopped_by_a_limit(Some(table)).map(Allowance::from).or_else(|| {
+        let own = run.stopped_by_a_limit(Some(table)).or_else(|| run.retries_in_vain(table));
+        own.map(Allowance::from).or_else(|| {
             let group = run.plan.consumers.iter().find(|it| it.name == table)?;
             let subject = Subject::new(Reach::Coordination, self.over).written_by([table]);
             run.judge(&subject, || run.restarts_for_refused_writes(group, self.over))

@@ -75,6 +75,7 @@ pub(super) fn allowance(run: &FinishedRun<'_>, Copy { record, first, again }: &C
     let subject = run.written_at(&again.0, between.clone()).written_by([writer.name]);
     run.judge(&subject, || {
         run.producer_forgotten(*record, &again.0, &between)
+            .or_else(|| run.resent_in_a_new_epoch(*record, &again.0, &between))
             .or_else(|| split_after_it_was_written(run, *record, &again.0))
             .filter(|_| writer.config.enable_idempotence)
     })

@@ -96,14 +96,19 @@ impl Checker for OrderPerPartition {
         let writer = run.producer(pair.first.0.producer)?;
         // It was certain when the later of the two was written.
         let subject = run.written_at(&pair.partition, pair.second.1..=pair.first.1).written_by([writer.name]);
-        match writer.config.enable_idempotence {
-    true if run.history.session(pair.first.0) != run.history.session(pair.second.0) => Some(AllowedBy::new(
-                Cause::ProducerRestart,
-                "Idempotence preserves order only within one producer session. A restarted producer has a new producer id, and requests from its previous session may arrive late.",
-    ).into()),
-    true => run.judge(&subject, || run.producer_forgotten(pair.first.0, &pair.partition, &(Offset::ZERO..=pair.first.1))),
-    false => without_idempotence(run, writer.config, pair).map(Allowance::from).or_else(|| run.follows(&Subject::new(Reach::Present, run.end).within(&pair.partition))),
-}
+        let ((record, offset), partition) = (pair.first, &pair.partition);
+        if !writer.config.enable_idempotence {
+            let follows = || run.follows(&Subject::new(Reach::Present, run.end).within(partition));
+            return without_idempotence(run, writer.config, pair).map(Allowance::from).or_else(follows);
+        }
+        if run.history.session(record) != run.history.session(pair.second.0) {
+            let why = "Idempotence preserves order only within one producer session. A restarted producer has a new producer id, and requests from its previous session may arrive late.";
+            return Some(AllowedBy::new(Cause::ProducerRestart, why).into());
+        }
+        run.judge(&subject, || {
+            run.producer_forgotten(record, partition, &(Offset::ZERO..=offset))
+                .or_else(|| run.overtaken(record, partition))
+        })
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<Cause> {

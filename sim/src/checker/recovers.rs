@@ -122,7 +122,7 @@ impl Checker for Recovers {
                 .or_else(|| written_again_and_again(run, partition)),
             Pending::Sends(_) if stuck_without_cause(run) > 0 => None,
             Pending::Sends(_) => {
-                run.judge(&replicas.needing_all(), || limit().or_else(|| all_wait_for_a_limit(run)))
+                run.judge(&replicas.needing_all(), || limit().or_else(|| all_are_held_up(run)))
             }
             Pending::Operation(_) | Pending::Probe => run.judge(&replicas.needing_all(), limit),
             // Any partition that does not recover keeps the run going to its last moment, at which a group may happen to rebalance.
@@ -176,13 +176,15 @@ fn stuck_without_cause(run: &FinishedRun<'_>) -> u64 {
     unexplained.sum()
 }
 
-/// What allows the sends without an outcome if each is of a client that has a limit which is too tight.
-fn all_wait_for_a_limit(run: &FinishedRun<'_>) -> Option<AllowedBy> {
+/// What allows the sends without an outcome if each is of a client that has a limit which is too tight, or retries in vain.
+fn all_are_held_up(run: &FinishedRun<'_>) -> Option<AllowedBy> {
     let waiting = waiting_within_quota(run);
     let tables: BTreeSet<Option<&str>> =
         waiting.iter().map(|send| Some(run.producer(send.record.producer)?.name)).collect();
-    let allowed_by: Option<Vec<AllowedBy>> =
-        tables.into_iter().map(|table| run.stopped_by_a_limit(table)).collect();
+    let allowed_by: Option<Vec<AllowedBy>> = tables
+        .into_iter()
+        .map(|table| run.stopped_by_a_limit(table).or_else(|| run.retries_in_vain(table?)))
+        .collect();
     allowed_by?.into_iter().next()
 }
 

@@ -32,7 +32,14 @@ public class Outcomes {
                 System.out.println("late-commit " + (survivesLateCommit(proxy, create("payments-" + run)) ? "held" : "violated"));
             }
             for (int run = 1; run <= 3; run++) {
+                System.out.println("overtaken " + (deliversFirstBatch(proxy, create("first-" + run)) ? "held" : "violated"));
+            }
+            for (int run = 1; run <= 3; run++) {
                 System.out.println("last-replica " + (survivesLastReplica(create("orders-" + run)) ? "held" : "violated"));
+            }
+            // Last, because the admin client may afterwards know only the brokers that the sequence above stops.
+            for (int run = 1; run <= 3; run++) {
+                System.out.println("resent " + (recognizesRetries(proxy, create("alone-" + run, List.of(1))) ? "held" : "violated"));
             }
         }
     }
@@ -64,6 +71,42 @@ public class Outcomes {
         return !values.contains("aborted");
     }
 
+    /** A producer's first request fails with a retriable error while its second is in flight. */
+    static boolean deliversFirstBatch(Proxy proxy, String topic) throws Exception {
+        var producer = producer(Map.of("bootstrap.servers", at(cluster.ofProxy)));
+        var release = proxy.spoilNextProduce();
+        var first = producer.send(new ProducerRecord<>(topic, "first".repeat(20)));
+        Thread.sleep(3000);
+        var second = producer.send(new ProducerRecord<>(topic, "second"));
+        Thread.sleep(500);
+        release.countDown();
+        second.get();
+        Thread.sleep(10_000);
+        boolean isDelivered = first.isDone();
+        producer.close(Duration.ZERO);
+        return isDelivered;
+    }
+
+    /** The responses to three batches are lost, and the only replica restarts before they are retried. */
+    static boolean recognizesRetries(Proxy proxy, String topic) throws Exception {
+        try (var producer = producer(Map.of("bootstrap.servers", at(cluster.ofProxy)))) {
+            producer.send(new ProducerRecord<>(topic, "record 0")).get();
+            proxy.dropsResponses = true;
+            for (int record = 1; record <= 3; record++) {
+                producer.send(new ProducerRecord<>(topic, "record " + record));
+                Thread.sleep(200);
+            }
+            cluster.stop(1);
+            proxy.dropsResponses = false;
+            cluster.start(1);
+        }
+        int stored = read(topic, "read_uncommitted").values.size();
+        if (stored < 4) {
+            throw new AssertionError(stored + " records");
+        }
+        return stored == 4;
+    }
+
     /** Both followers stop. The leader is killed, loses half of its log as in a power loss, and returns before them. */
     static boolean survivesLastReplica(String topic) throws Exception {
         try (var producer = producer(Map.of("bootstrap.servers", at(cluster.ports)))) {
@@ -91,8 +134,12 @@ public class Outcomes {
     }
 
     static String create(String topic) throws Exception {
-        admin.createTopics(List.of(new NewTopic(topic, Map.of(0, List.of(1, 2, 3))))).all().get();
-        await(() -> inSync(topic) == 3);
+        return create(topic, List.of(1, 2, 3));
+    }
+
+    static String create(String topic, List<Integer> replicas) throws Exception {
+        admin.createTopics(List.of(new NewTopic(topic, Map.of(0, replicas)))).all().get();
+        await(() -> inSync(topic) == replicas.size());
         return topic;
     }
 

@@ -4,14 +4,17 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicReference;
 
-/** Passes requests on to brokers, and can hold one EndTxn back, also after its client has given it up. */
+/** Passes requests on to brokers, and can hold one back, also after its client has given it up, or drop responses. */
 class Proxy {
+    private static final short PRODUCE = 0;
     private static final short END_TXN = 26;
-    private final AtomicReference<CountDownLatch> next = new AtomicReference<>();
+    private final Map<Short, CountDownLatch> next = new ConcurrentHashMap<>();
+    volatile boolean dropsResponses;
 
     Proxy(Cluster cluster) throws IOException {
         for (int node = 1; node < cluster.ports.length; node++) {
@@ -28,24 +31,47 @@ class Proxy {
 
     /** The next EndTxn waits for this latch. */
     CountDownLatch holdNextEnd() {
-        var release = new CountDownLatch(1);
-        next.set(release);
-        return release;
+        return next.computeIfAbsent(END_TXN, api -> new CountDownLatch(1));
+    }
+
+    /** The next Produce waits for this latch, and then has a wrong checksum. */
+    CountDownLatch spoilNextProduce() {
+        return next.computeIfAbsent(PRODUCE, api -> new CountDownLatch(1));
     }
 
     private Void forward(Socket client, int port) throws Exception {
         try (client; var broker = new Socket(InetAddress.getLoopbackAddress(), port)) {
-            inBackground(() -> broker.getInputStream().transferTo(client.getOutputStream()));
+            inBackground(() -> respond(broker, client));
             var requests = new DataInputStream(client.getInputStream());
             while (true) {
                 byte[] request = requests.readNBytes(requests.readInt());
-                CountDownLatch release = ByteBuffer.wrap(request).getShort() == END_TXN ? next.getAndSet(null) : null;
+                short api = ByteBuffer.wrap(request).getShort();
+                CountDownLatch release = next.remove(api);
                 if (release != null) {
                     release.await();
+                    if (api == PRODUCE) {
+                        request[request.length - 20] ^= 1;
+                    }
                 }
-                broker.getOutputStream().write(ByteBuffer.allocate(4 + request.length).putInt(request.length).put(request).array());
+                write(broker, request);
             }
         }
+    }
+
+    private Void respond(Socket broker, Socket client) throws IOException {
+        try (client) {
+            var responses = new DataInputStream(broker.getInputStream());
+            while (true) {
+                byte[] response = responses.readNBytes(responses.readInt());
+                if (!dropsResponses) {
+                    write(client, response);
+                }
+            }
+        }
+    }
+
+    private static void write(Socket to, byte[] message) throws IOException {
+        to.getOutputStream().write(ByteBuffer.allocate(4 + message.length).putInt(message.length).put(message).array());
     }
 
     private static void inBackground(Callable<?> work) {

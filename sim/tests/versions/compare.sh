@@ -26,6 +26,8 @@ for release in 3.9.1 4.4.0; do
     timeout 1200 java -cp "$work/classes:$jars/*" -Dorg.slf4j.simpleLogger.defaultLogLevel=off Outcomes "$work/$release" | tee "$work/real"
     {
         simulated "${release%.*}" late-commit transactions-atomic
+        simulated "${release%.*}" overtaken recovers
         simulated "${release%.*}" last-replica no-acked-record-lost
+        simulated "${release%.*}" resent no-duplicates
     } | diff "$work/real" -
 done

@@ -17,6 +17,7 @@ use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::record::Compression;
 use crate::sorted::SortedSet;
 use crate::time::{Duration, Instant, Timestamp};
+use crate::variant::Sequencing;
 
 /// What became of a record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -47,6 +48,7 @@ pub(super) struct Accumulator {
     keep_order: bool,
     idempotent: bool,
     transactional: bool,
+    sequencing: Sequencing,
     /// The partitions that may be written to, if not all.
     announced: Option<BTreeSet<TopicPartition>>,
     /// Who an idempotent producer is; none before a broker has told.
@@ -71,6 +73,7 @@ impl Accumulator {
             keep_order: config.max_in_flight_requests_per_connection == 1,
             idempotent: config.enable_idempotence,
             transactional: config.transactional_id.is_some(),
+            sequencing: config.sequencing,
             announced: None,
             identity: None,
             to_settle: BTreeSet::new(),
@@ -202,7 +205,9 @@ impl Accumulator {
         match (self.idempotent, self.identity, first.number) {
             (false, ..) => true,
             (true, None, _) => false,
-            (true, Some(identity), None) => queue.sequences.may_number(identity, queue.under_way()),
+            (true, Some(identity), None) => {
+                queue.sequences.may_number(identity, queue.under_way(), self.sequencing)
+            }
             (true, Some(_), Some(_)) => queue.sequences.may_retry() && queue.is_next(first.first_record),
         }
     }
@@ -324,14 +329,18 @@ impl Accumulator {
         }
     }
 
-    /// True if no batch of `partition` that has a number comes before this one.
+    /// True if no batch of `partition` that has a number comes before this one. The Java client goes by the last acknowledged
+    /// batch, so one that was overtaken is never the next, and is retried until it expires.
     pub(super) fn is_next(&self, partition: &TopicPartition, batch: &Batch) -> bool {
-        self.queues.get(partition).is_none_or(|queue| queue.is_next(batch.first_record))
+        self.queues.get(partition).is_none_or(|queue| {
+            queue.is_next(batch.first_record)
+                && !(self.sequencing == Sequencing::Java && queue.sequences.is_overtaken(batch.first_record))
+        })
     }
 
     /// Lets every partition of which a batch was given up go on, if nothing of it is under way: in a new epoch if
-    /// numbers are missing. Batches that wait to be sent again get new numbers then, but for those that may have
-    /// been written: they are handed out to be given up.
+    /// numbers are missing. Batches that wait to be sent again get new numbers then. With [`Sequencing::Strict`], those that may
+    /// have been written are handed out to be given up instead.
     ///
     /// A transactional producer gives the whole transaction up instead, and its coordinator decides about the epoch.
     pub(super) fn settle(&mut self) -> Vec<Batch> {
@@ -348,7 +357,10 @@ impl Accumulator {
             }
             self.identity = self.identity.and_then(Identity::bumped);
             for mut batch in std::mem::take(&mut queue.batches) {
-                if batch.number.take().is_some() && batch.is_in_doubt() {
+                if batch.number.take().is_some()
+                    && batch.is_in_doubt()
+                    && self.sequencing == Sequencing::Strict
+                {
                     given_up.push(batch);
                 } else {
                     queue.batches.push_back(batch);

@@ -8,14 +8,17 @@ use std::rc::Rc;
 use expect_test::{Expect, expect};
 
 use super::Producer;
-use super::tests::{millis, record, start, value_of};
+use super::tests::{config, millis, record, value_of};
 use crate::client::outcome::{ClientError, Outcome};
 use crate::client::test_broker::{Answer, TestCluster, produced};
+use crate::config::ProducerConfig;
 use crate::driver::Clock as _;
 use crate::driver::test_platform::TestPlatform;
 use crate::error::ErrorCode;
 use crate::message::Request;
 use crate::record::RecordBatch;
+use crate::rng::Rng;
+use crate::variant::Sequencing;
 
 /// Settings by which every record is a batch and a request of its own.
 const ONE_BY_ONE: [(&str, &str); 4] =
@@ -50,6 +53,7 @@ fn describe(request: &Request) -> String {
 struct Stage {
     cluster: TestCluster,
     dialogue: Dialogue,
+    sequencing: Sequencing,
 }
 
 impl Stage {
@@ -72,13 +76,20 @@ impl Stage {
             written.borrow_mut().push_str(&format!("{} -> {text}\n", describe(request)));
             answer
         });
-        Stage { cluster, dialogue }
+        Stage { cluster, dialogue, sequencing: Sequencing::Strict }
     }
 
     /// A producer whose records are batches and requests of their own, with these settings besides.
     fn producer(&self, settings: &[(&str, &str)]) -> Producer<TestPlatform> {
         let settings: Vec<(&str, &str)> = ONE_BY_ONE.into_iter().chain(settings.iter().copied()).collect();
-        start(&self.cluster, &settings)
+        let config = ProducerConfig { sequencing: self.sequencing, ..config(&settings) };
+        Producer::start(
+            self.cluster.platform.clone(),
+            self.cluster.bootstrap(),
+            "test",
+            config,
+            Rng::from_seed(1),
+        )
     }
 
     /// Sends `a` alone, so that it is acknowledged, and then the others at once.
@@ -194,6 +205,36 @@ fn a_batch_that_may_have_been_written_is_never_renumbered() {
         1000 0/0 a -> NONE
         1000 0/1 b -> NOT_ENOUGH_REPLICAS_AFTER_APPEND
         1000 0/1 b -> OUT_OF_ORDER_SEQUENCE_NUMBER
+    "#]]);
+}
+
+#[test]
+fn the_java_client_renumbers_a_batch_that_may_have_been_written() {
+    let stage = Stage { sequencing: Sequencing::Java, ..Stage::new([OK, LATE, OUT_OF_ORDER]) };
+    all_are_written(&stage.run(&[], &["b"]));
+    stage.said(&expect![[r#"
+        1000 0/0 a -> NONE
+        1000 0/1 b -> NOT_ENOUGH_REPLICAS_AFTER_APPEND
+        1000 0/1 b -> OUT_OF_ORDER_SEQUENCE_NUMBER
+        1000 1/0 b -> NONE
+    "#]]);
+}
+
+#[test]
+fn the_java_client_lets_its_first_batch_be_overtaken_and_retries_it_under_the_same_number() {
+    let stage = Stage { sequencing: Sequencing::Java, ..Stage::new([TOO_FEW, OK, OUT_OF_ORDER]) };
+    let producer = stage.producer(&[]);
+    stage.cluster.platform.run(async move {
+        for value in ["a", "b"] {
+            drop(producer.send(record(value)));
+        }
+        producer.close().await;
+    });
+    stage.said(&expect![[r#"
+        1000 0/0 a -> NOT_ENOUGH_REPLICAS
+        1000 0/1 b -> NONE
+        1000 0/0 a -> OUT_OF_ORDER_SEQUENCE_NUMBER
+        1000 0/0 a -> NONE
     "#]]);
 }
 

@@ -15,7 +15,6 @@ use std::task::Poll;
 use super::Shared;
 use super::sequences::Identity;
 use super::transaction::BeginError;
-use crate::client::backoff::Backoff;
 use crate::client::cluster::Cluster;
 use crate::client::connection::ConnectionError;
 use crate::client::coordinator::Coordinator;
@@ -368,17 +367,15 @@ impl<P: Platform> Shared<P> {
     where
         R: TryFrom<Response, Error = ApiKey>,
     {
-        let backoff = Backoff { base: self.config.retry_backoff, max: self.config.retry_backoff_max };
-        let mut failures = 0_u32;
+        let wait = match request {
+            // The last transaction is just ending, which takes less than the usual wait.
+            Request::AddPartitionsToTxn(_) => self.config.retry_backoff.min(ENDING),
+            _ => self.config.retry_backoff,
+        };
         loop {
             if let Some(outcome) = self.ask_once(ownership, coordinator, request, &error_of, doubt).await {
                 return outcome;
             }
-            let wait = backoff.after(failures, &mut self.state.borrow_mut().rng);
-            // The last transaction is just ending, which takes less than the usual wait.
-            let wait =
-                if matches!(request, Request::AddPartitionsToTxn(_)) { wait.min(ENDING) } else { wait };
-            failures = failures.saturating_add(1);
             self.platform.clock().sleep(wait).await;
         }
     }

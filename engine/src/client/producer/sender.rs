@@ -23,6 +23,7 @@ use crate::message::{ApiKey, ProducePartition, ProduceRequest, ProducedPartition
 use crate::offset::Offset;
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Instant, earliest};
+use crate::variant::Sequencing;
 
 /// One Produce request under way.
 struct InFlight {
@@ -204,7 +205,10 @@ impl<P: Platform> Sender<'_, P> {
         }
         let in_time = now < batch.created.after(config.delivery_timeout);
         if !failure.retriable || u64::from(batch.failures) >= config.retries || !in_time {
-            let doubtful = failure.doubtful || batch.is_in_doubt();
+            let doubtful = match config.sequencing {
+                Sequencing::Strict => failure.doubtful || batch.is_in_doubt(),
+                Sequencing::Java => failure.retriable,
+            };
             state.accumulator.gave_up(partition, &batch, doubtful);
             state.fail_transaction(&failure.error);
             state.lose(&batch);
@@ -220,8 +224,8 @@ impl<P: Platform> Sender<'_, P> {
     }
 
     /// Whether a batch that a leader refused as out of order may be sent again. If earlier batches are pending, it is
-    /// retried. If it is the next one expected, its sequence number is no longer valid: it gets a new one, unless the batch
-    /// may have been written.
+    /// retried. If it is the next one expected, its sequence number is no longer valid: it gets a new one. With
+    /// [`Sequencing::Strict`], it does not if the batch may have been written.
     fn may_send_in_order(
         &self,
         state: &mut State,
@@ -237,7 +241,9 @@ impl<P: Platform> Sender<'_, P> {
         if !state.accumulator.is_next(partition, batch) {
             return true;
         }
-        if batch.is_in_doubt() || batch.is_transactional {
+        if batch.is_transactional
+            || batch.is_in_doubt() && self.shared.config.sequencing == Sequencing::Strict
+        {
             return false;
         }
         state.accumulator.gave_up(partition, batch, false);
@@ -275,7 +281,9 @@ impl<P: Platform> Sender<'_, P> {
         let after = self.shared.config.delivery_timeout;
         for (partition, mut batch) in state.accumulator.take_expired(now) {
             let error = ClientError::DeliveryTimeout { after, last: batch.last_error() };
-            state.accumulator.gave_up(&partition, &batch, batch.is_in_doubt());
+            // The Java client waits for the responses to later batches in any case.
+            let doubtful = batch.is_in_doubt() || self.shared.config.sequencing == Sequencing::Java;
+            state.accumulator.gave_up(&partition, &batch, doubtful);
             state.fail_transaction(&error);
             state.lose(&batch);
             self.shared.note_failed(batch.give_up(&error, false));

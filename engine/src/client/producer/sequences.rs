@@ -9,13 +9,14 @@
 //! until everything under way is settled, and the partition begins again at 0 in the next epoch of the producer,
 //! unless a later batch was acknowledged: it could only be written behind the one in doubt.
 //!
-//! Two rules are stricter than Kafka's. Until the first batch of an epoch is acknowledged, a partition has only one
-//! under way: a leader that knows nothing of the producer takes any number, so the second could be written first and
-//! the first never after it (KAFKA-14920). And a batch that may have been written is not renumbered: under its new
+//! [`Sequencing::Strict`] has two rules that Kafka's producer lacks. Until the first batch of an epoch is acknowledged, a partition
+//! has only one under way: a leader that knows nothing of the producer takes any number, so the second could be written first and
+//! the first never after it (KAFKA-15591). And a batch that may have been written is not renumbered: under its new
 //! number a leader could not recognise it (KAFKA-14034).
 
 use crate::id::ProducerId;
 use crate::record::sequence_after;
+use crate::variant::Sequencing;
 
 /// Most batches of one partition under way: a leader remembers so many (`ProducerStateEntry.NUM_BATCHES_TO_RETAIN`).
 pub(super) const UNDER_WAY_MAX: usize = 5;
@@ -66,12 +67,18 @@ pub(super) struct Sequences {
 
 impl Sequences {
     /// Whether a new batch may be numbered and sent while `under_way` others are.
-    pub(super) fn may_number(&self, current: Identity, under_way: usize) -> bool {
+    pub(super) fn may_number(&self, current: Identity, under_way: usize, rules: Sequencing) -> bool {
         if self.trouble.is_some() {
             return false;
         }
-        let proven = self.identity == Some(current) && self.acknowledged.is_some();
+        let proven =
+            self.identity == Some(current) && (self.acknowledged.is_some() || rules == Sequencing::Java);
         under_way == 0 || (proven && under_way < UNDER_WAY_MAX)
+    }
+
+    /// True if a batch that was numbered after this one has been acknowledged.
+    pub(super) fn is_overtaken(&self, first_record: u64) -> bool {
+        self.acknowledged > Some(first_record)
     }
 
     /// True if a batch was given up, and [`Sequences::settle`] has not yet dealt with that.
@@ -158,22 +165,25 @@ mod tests {
     #[test]
     fn one_batch_is_under_way_until_the_first_is_acknowledged_and_then_five() {
         let mut sequences = Sequences::default();
-        assert!(sequences.may_number(CURRENT, 0));
+        assert!(sequences.may_number(CURRENT, 0, Sequencing::Strict));
         sequences.number(CURRENT, 0, 1);
-        assert!(!sequences.may_number(CURRENT, 1));
+        assert!(!sequences.may_number(CURRENT, 1, Sequencing::Strict));
         sequences.acknowledged(0);
-        assert!(sequences.may_number(CURRENT, 4));
-        assert!(!sequences.may_number(CURRENT, 5));
+        assert!(sequences.may_number(CURRENT, 4, Sequencing::Strict));
+        assert!(!sequences.may_number(CURRENT, 5, Sequencing::Strict));
     }
 
     #[test]
     fn a_new_epoch_begins_at_zero_once_nothing_is_under_way() {
         let mut sequences = proven();
         let bumped = CURRENT.bumped().expect("far from the last");
-        assert!(!sequences.may_number(bumped, 1));
-        assert!(sequences.may_number(bumped, 0));
+        assert!(!sequences.may_number(bumped, 1, Sequencing::Strict));
+        assert!(sequences.may_number(bumped, 0, Sequencing::Strict));
         assert_eq!(sequences.number(bumped, 3, 1), Number { identity: bumped, sequence: 0 });
-        assert!(!sequences.may_number(bumped, 1), "nothing of the new epoch is acknowledged");
+        assert!(
+            !sequences.may_number(bumped, 1, Sequencing::Strict),
+            "nothing of the new epoch is acknowledged"
+        );
     }
 
     #[test]
@@ -182,7 +192,7 @@ mod tests {
         sequences.number(CURRENT, 3, 1);
         sequences.number(CURRENT, 4, 1);
         sequences.gave_up(true);
-        assert!(!sequences.may_number(CURRENT, 0));
+        assert!(!sequences.may_number(CURRENT, 0, Sequencing::Strict));
         assert!(!sequences.settle(true) && sequences.is_troubled());
         sequences.acknowledged(4);
         assert!(!sequences.settle(false) && !sequences.is_troubled());
@@ -195,7 +205,7 @@ mod tests {
         sequences.number(CURRENT, 3, 1);
         sequences.gave_up(true);
         assert!(sequences.settle(false));
-        assert!(sequences.may_number(CURRENT, 0));
+        assert!(sequences.may_number(CURRENT, 0, Sequencing::Strict));
     }
 
     #[test]

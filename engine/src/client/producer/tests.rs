@@ -19,7 +19,7 @@ use crate::offset::Offset;
 use crate::rng::Rng;
 use crate::time::Duration;
 
-fn config(settings: &[(&str, &str)]) -> ProducerConfig {
+pub(super) fn config(settings: &[(&str, &str)]) -> ProducerConfig {
     let given: Properties =
         settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     ProducerConfig::from_properties(&given).expect("settings of a test")

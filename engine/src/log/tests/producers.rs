@@ -7,6 +7,7 @@ use crate::id::ProducerId;
 use crate::log::producer_state::{BATCHES_KEPT, ProducerSnapshotError};
 use crate::record::EndMarker;
 use crate::time::Duration;
+use crate::variant::SnapshotBatches;
 
 /// A batch of `count` records of producer `id`.
 fn of_producer(id: i64, epoch: i16, sequence: i32, count: i64) -> RecordBatch {
@@ -205,6 +206,18 @@ fn after_a_clean_shutdown_the_snapshot_alone_tells_of_producers() {
     let recovered = PartitionLog::recover(&bench.disk, partition(), bench.settings, Shutdown::Clean);
     let (log, _) = block_on(recovered).expect("nothing fails");
     assert_eq!(log.producers(), bench.log.producers());
+}
+
+#[test]
+fn kafkas_snapshot_knows_only_the_last_batch() {
+    for (batches, known) in [(SnapshotBatches::Last, 2..5), (SnapshotBatches::InFlight, 0..5)] {
+        let mut bench = bench_with(0, 3);
+        bench.log.snapshot_producers(&mut bench.io);
+        bench.log.recall_from_snapshots(batches);
+        (3..5).for_each(|sequence| append(&mut bench, &of_producer(1, 0, sequence, 1)));
+        let recognized = (0..5).filter(|sequence| duplicate_at(check(&bench, 0, *sequence, 1)).is_some());
+        assert!(recognized.eq(known), "{batches:?}");
+    }
 }
 
 /// One step of a history.

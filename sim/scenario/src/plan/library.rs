@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tribunal_engine::config::librdkafka::{SOCKET_TIMEOUT, is_client, socket_timeout};
 use tribunal_engine::config::{ProducerConfig, Properties};
-use tribunal_engine::variant::TransactionProtocol;
+use tribunal_engine::variant::{Sequencing, TransactionProtocol};
 use tribunal_settings::Version;
 use tribunal_settings::version::SHARED_EPOCH;
 
@@ -47,12 +47,22 @@ impl Library {
         }
     }
 
+    /// How its idempotent producers treat sequence numbers.
+    #[must_use]
+    pub fn sequencing(self) -> Sequencing {
+        match self {
+            Library::Java(_) => Sequencing::Java,
+            Library::Librdkafka => Sequencing::Strict,
+        }
+    }
+
     /// A producer that does what this library does where no setting decides.
     #[must_use]
     pub fn producer(self, config: ProducerConfig) -> ProducerConfig {
         ProducerConfig {
             transactions: self.transactions(),
             splits_batches: self != Library::Librdkafka,
+            sequencing: self.sequencing(),
             ..config
         }
     }

@@ -142,7 +142,7 @@ impl FinishedRun<'_> {
 }
 
 /// The first append of the latest epoch at each of these places. They may be all of a log, so it is walked through only once.
-fn first_writes<'a>(
+pub(super) fn first_writes<'a>(
     appends: &'a [Append],
     places: &BTreeMap<Offset, RecordId>,
 ) -> BTreeMap<Offset, &'a Append> {

@@ -12,6 +12,7 @@ mod expiration;
 mod needs;
 pub(super) mod record;
 mod retention;
+mod sequences;
 mod subject;
 mod tight_limit;
 

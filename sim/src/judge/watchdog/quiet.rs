@@ -1,5 +1,6 @@
 //! The times in which a cluster has to work, and how long it may take to get there.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tribunal_engine::time::Instant;
@@ -8,6 +9,7 @@ use tribunal_scenario::action::{Action, Hardware};
 use tribunal_scenario::plan::Reached;
 
 use crate::evidence::fault::{FaultRecord, FaultTarget};
+use crate::evidence::history::{History, Send};
 use crate::judge::measure::Span;
 use crate::ledger::{Harm, Why};
 use crate::run::RunOutcome;
@@ -47,7 +49,27 @@ pub(super) fn permitted_harm(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
     });
     let is_tight = plan.tight_limits().iter().any(|limit| limit.reached == Reached::Always);
     let from_the_start = (is_tight || run.abandoned.is_some()).then_some(Instant::START);
-    lasting.map(|entry| entry.at).chain(of_disks.filter_map(|fault| fault.began)).chain(from_the_start).min()
+    let began = lasting.map(|entry| entry.at).chain(of_disks.filter_map(|fault| fault.began));
+    began.chain(from_the_start).chain(first_overtaken(plan, &run.history)).min()
+}
+
+/// When an idempotent producer first had a later record acknowledged while it waited for one that never was. Kafka's retries that one
+/// until `delivery.timeout.ms`, and others wait behind it (KAFKA-15591, KAFKA-9199).
+fn first_overtaken(plan: &Plan, history: &History) -> Option<Instant> {
+    let of_producer = |sends: &Vec<Send>| {
+        history.writer(plan, sends.first()?.record.producer).filter(|it| it.config.enable_idempotence)?;
+        // By partition, when the last unacknowledged send ended so far.
+        let mut unacknowledged = BTreeMap::new();
+        sends.iter().find_map(|send| {
+            if send.acknowledged().is_none() {
+                unacknowledged.insert(send.placed, send.completed);
+                return None;
+            }
+            let ended = *unacknowledged.get(&send.placed)?;
+            send.completed.filter(|at| ended.is_none_or(|ended| *at < ended))
+        })
+    };
+    history.sends.iter().filter_map(of_producer).min()
 }
 
 /// The quiet times from the start of the load to `until`, or to the end of the run.

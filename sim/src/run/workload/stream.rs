@@ -14,6 +14,7 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_engine::variant::ProtocolVariant;
+use tribunal_engine::variant::Sequencing;
 use tribunal_runtime::{SimHandle, SimPlatform};
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::StreamPlan;
@@ -156,7 +157,8 @@ impl Streams {
                 boots.set(boots.get() + 1);
                 let kafka =
                     Kafka::on(platform, bootstrap.clone(), rng.fork(&format!("boot/{}", boots.get())))
-                        .client_id(&instance.host);
+                        .client_id(&instance.host)
+                        .sequencing(Sequencing::Java);
                 let (instance, running) = (Rc::clone(&instance), running.upgrade());
                 Box::pin(async move {
                     let _running = running;

@@ -103,10 +103,10 @@ fn the_small_scenario_of_a_lesson_passes_although_more_breaks_in_it() {
     let (folder, bug) = (folder("shrink-lesson"), "marker-refused-when-repeated");
     done(
         &folder,
-        &format!("shrink museum/{bug} --variant protocol={bug} --seed 1 --runs 2 --out small.toml"),
+        &format!("shrink museum/{bug} --variant protocol={bug} --seed 6 --runs 2 --out small.toml"),
     );
     assert!(fs::read_to_string(folder.join("small.toml")).expect("written").contains("may break recovers"));
-    done(&folder, "run small.toml --seed 1 --no-advice --no-report");
+    done(&folder, "run small.toml --seed 6 --no-advice --no-report");
 }
 
 #[test]

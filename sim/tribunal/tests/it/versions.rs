@@ -125,6 +125,28 @@ fn versions_have_the_outcomes_of_the_real_ones() {
     }
 }
 
+/// `compare.sh` shows these in Apache Kafka, too.
+#[test]
+fn bugs_of_the_java_producer_are_allowed_and_named() {
+    for (issue, scenario) in [
+        ("KAFKA-14034", include_str!("../../../tests/versions/resent.toml")),
+        ("KAFKA-15591", include_str!("../../../tests/versions/overtaken.toml")),
+    ] {
+        let folder = with(issue, scenario, "");
+        let output = crate::command::done(&folder, "run s.toml --no-advice --no-report");
+        assert!(output.contains(issue), "{output}");
+        let alone =
+            scenario.replace("rate =", "config = { \"max.in.flight.requests.per.connection\" = 1 }, rate =");
+        let alone = alone.lines().filter(|line| !line.starts_with("expect")).collect::<Vec<_>>().join("\n");
+        let output =
+            printed(&with(&format!("{issue}-alone"), &alone, ""), "run s.toml --no-advice --no-report");
+        assert!(
+            output.contains("0 lost") && !output.contains("violated") && !output.contains(issue),
+            "{output}"
+        );
+    }
+}
+
 #[test]
 fn an_unknown_version_is_refused() {
     let folder = with("unknown", &format!("{LAST_REPLICA}cluster.kafka = \"7.5\"\n"), STRIMZI);
