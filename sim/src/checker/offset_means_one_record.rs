@@ -182,7 +182,7 @@ fn compare(
             other.witness.name(),
             name_of(other.record)
         );
-        let at = if acknowledged { one.at } else { other.at };
+        let at = if acknowledged { one.at } else { other.at.and(other.at.max(one.at)) };
         let acknowledged = one.record.filter(|_| acknowledged);
         disagreements.push(Disagreement {
             partition: partition.clone(),

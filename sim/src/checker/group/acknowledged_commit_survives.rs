@@ -16,7 +16,7 @@ use tribunal_scenario::Guarantee;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
-use super::Group;
+use super::{Group, late_commit};
 use crate::checker::Allowance;
 use crate::evidence::history::{CommitOutcome, Delivery, History, MemberLife, Ownership};
 use crate::ledger::Harm;
@@ -71,7 +71,12 @@ impl Checker for AcknowledgedCommitSurvives {
 
     fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::LostCommit(lost) = &violation.case else { return None };
-        run.follows(&run.coordination_of(&lost.group, lost.at.unwrap_or(run.end))?)
+        let by = lost.at.unwrap_or(run.end);
+        run.follows(&run.coordination_of(&lost.group, by)?).or_else(|| {
+            let (group, found) = (run.group(&lost.group)?, (&lost.partition, lost.found?));
+            late_commit::loaded_by_a_successor(run, group, found, (lost.acknowledged, by))
+                .map(Allowance::from)
+        })
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

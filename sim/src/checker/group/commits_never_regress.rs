@@ -20,10 +20,10 @@ use tribunal_scenario::plan::Commit as Commits;
 
 use super::super::found::Found;
 use super::super::{AllowedBy, Case, Checker, Finding, FinishedRun, Violation};
-use super::Stored;
+use super::{Stored, late_commit};
 use crate::checker::Allowance;
 use crate::checker::rule::{Reach, Subject};
-use crate::evidence::history::{Commit, CommitOutcome, PositionReset};
+use crate::evidence::history::PositionReset;
 use crate::evidence::view::{AcceptedCommit, ClusterEventKind, GroupView};
 
 /// The checker.
@@ -93,28 +93,20 @@ fn violation(group: &str, before: &AcceptedCommit, commit: &AcceptedCommit) -> V
     }
 }
 
-/// Whether a lower commit is one that its member had sent before, and had sent again or given up since: the first request
-/// lay with a broker that hung, and the member went on over another connection. Kafka keeps the order of requests within
-/// a connection only. What was answered within `retry.backoff.ms` was sent once.
+/// Whether a lower commit came late, or is that of a member which began where a late one had left the group.
 fn came_late(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Option<AllowedBy> {
-    let table = run.group(&higher.group)?.table;
-    let config = &table.config;
-    let mut commits = run.group(&higher.group)?.commits_sent(lower.partition.as_ref()?);
-    let sent_again = |commit: &Commit| {
-        let answered = commit.answered.filter(|_| commit.outcome == CommitOutcome::Acknowledged);
-        answered.is_none_or(|answered| answered.since(commit.sent) >= config.retry_backoff)
-    };
+    let (group, partition, offset) = (run.group(&higher.group)?, lower.partition.as_ref()?, lower.offset?);
     // A transaction commits the position, which may be past markers that follow the last record.
-    let passes_markers = table.group.as_ref().is_some_and(|group| group.commit == Commits::InTransaction);
-    let offsets = commits.clone().map(|(_, commit)| Some(commit.offset));
-    let offset = if passes_markers { offsets.filter(|it| *it <= lower.offset).max()? } else { lower.offset };
-    let late = commits
-        .any(|(_, commit)| Some(commit.offset) == offset && commit.sent < higher.since && sent_again(commit));
-    late.then(|| {
-        AllowedBy::new(
-            Cause::millis(table.request_timeout_setting()),
-            "The member had already continued on another connection when the coordinator handled this request. Kafka preserves the order of requests only within one connection.",
-        )
+    let passes_markers =
+        group.table.group.as_ref().is_some_and(|group| group.commit == Commits::InTransaction);
+    let sent =
+        if passes_markers { late_commit::last_sent_up_to(group, partition, offset) } else { Some(offset) };
+    sent.and_then(|sent| late_commit::arrived_after(group, (partition, sent), higher.since)).or_else(|| {
+        let again = group.deliveries_of(partition).map(|(_, delivery)| delivery);
+        let first =
+            again.filter(|it| higher.since < it.at && Some(it.at) <= lower.at).min_by_key(|it| it.offset)?;
+        late_commit::loaded_by_a_successor(run, group, (partition, first.offset), (higher.since, first.at))
+            .filter(|_| first.offset <= offset)
     })
 }
 

@@ -14,6 +14,7 @@ pub mod groups_progress;
 mod hidden;
 pub(crate) mod hindrance;
 pub mod lag;
+mod late_commit;
 mod late_member;
 pub(crate) mod ownership;
 mod queue;
