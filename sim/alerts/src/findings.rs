@@ -62,8 +62,12 @@ fn of_variant(rules: &Rules, runs: &[Run], unusable: &BTreeSet<usize>) -> Vec<Al
         }
         for mut case in (0..run.incidents.len()).filter_map(|index| Case::worst(index, &schedules)) {
             // A rule that was not evaluated may have fired.
-            if case.incident.has_impact() && case.alerts.is_empty() && not_evaluated(rules, unusable) > 0 {
-                case.kind = FindingKind::NotTested;
+            if case.alerts.is_empty() && not_evaluated(rules, unusable) > 0 {
+                case.kind = if case.incident.has_impact() {
+                    FindingKind::NotTested
+                } else {
+                    FindingKind::QuietAsTested
+                };
             }
             match by_fault.iter_mut().find(|cases| cases[0].incident.fault == case.incident.fault) {
                 Some(cases) => cases.push(case),
@@ -75,7 +79,8 @@ fn of_variant(rules: &Rules, runs: &[Run], unusable: &BTreeSet<usize>) -> Vec<Al
     for cases in &mut by_fault {
         cases.sort_by_key(|case| case.kind);
         let alike = cases.chunk_by(|one, other| one.kind == other.kind);
-        let told = alike.filter(|alike| alike[0].kind != FindingKind::Quiet || alike.len() == cases.len());
+        let told =
+            alike.filter(|alike| alike[0].kind < FindingKind::QuietAsTested || alike.len() == cases.len());
         findings.extend(told.map(|alike| finding(rules, unusable, alike, cases.len())));
     }
     findings.extend(

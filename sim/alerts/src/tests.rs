@@ -262,6 +262,8 @@ fn a_rule_that_was_not_evaluated_misses_nothing() {
     assert_eq!(with(&[known]).sentence(), "Alerts missed a loss in fault crash.");
     assert_eq!(kinds(&with(&[known, unknown])), [("crash", FindingKind::NotTested)]);
     assert_eq!(kinds(&with(&[unknown])), []);
+    let harmless = scraped_every(1, &[known, unknown], &[fault("restart", 2, 8, 0)], &quiet);
+    assert_eq!(kinds(&harmless), [("restart", FindingKind::QuietAsTested)]);
     assert_eq!(
         with(&[unknown]).sentence(),
         "No alert rule was tested (B: Tribunal does not have the metric jvm_threads)."

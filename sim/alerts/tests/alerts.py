@@ -60,7 +60,7 @@ def test_the_lesson():
 
     assert kinds("lesson-availability.yml") == expected("quiet", "missed-loss")
     assert kinds("lesson-impatient.yml") == expected("alert-without-impact", "detected-loss")
-    assert kinds("alerts.yml") == expected("quiet", "detected-loss")
+    assert kinds("alerts.yml") == expected("quiet-as-tested", "detected-loss")
 
 
 def test_the_samples_of_the_manual():

@@ -88,6 +88,8 @@ pub enum FindingKind {
     DetectedLoss,
     /// Writes or consumers were interrupted, and an alert fired.
     DetectedOutage,
+    /// No impact and no alert, but some rules could not be evaluated.
+    QuietAsTested,
     /// No impact and no alert.
     Quiet,
 }
@@ -103,6 +105,7 @@ impl FindingKind {
             FindingKind::NotTested => (NotTested, "not tested"),
             FindingKind::AlertWithoutImpact => (Allowed, "alert without impact"),
             FindingKind::DetectedLoss | FindingKind::DetectedOutage => (Held, "detected"),
+            FindingKind::QuietAsTested => (NotTested, "quiet as far as tested"),
             FindingKind::Quiet => (Held, "quiet"),
         }
     }
@@ -158,7 +161,9 @@ impl AlertTrial {
             _ => format!("in {}", format::plural(faults.len() as u64, "fault")),
         };
         let result = match worst {
-            None | Some(FindingKind::Quiet | FindingKind::NotTested) if untested == all => {
+            None | Some(FindingKind::Quiet | FindingKind::QuietAsTested | FindingKind::NotTested)
+                if untested == all =>
+            {
                 return "no alert rule was tested".to_owned();
             }
             Some(FindingKind::MissedLoss) => format!("alerts missed a loss {place}"),
@@ -167,7 +172,7 @@ impl AlertTrial {
             Some(FindingKind::AlertWithoutImpact) => format!("alerts fired without impact {place}"),
             Some(FindingKind::DetectedLoss) => format!("alerts detected the loss {place}"),
             Some(FindingKind::DetectedOutage) => format!("alerts detected the outage {place}"),
-            None | Some(FindingKind::Quiet) => "no alert fired".to_owned(),
+            None | Some(FindingKind::Quiet | FindingKind::QuietAsTested) => "no alert fired".to_owned(),
         };
         match untested {
             0 => result,
