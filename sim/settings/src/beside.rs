@@ -7,6 +7,7 @@ use crate::names::counts;
 use crate::{Source, read};
 
 const ENDINGS: [&str; 3] = ["properties", "yml", "yaml"];
+const OF_PRODUCTION: [&str; 4] = ["prod", "production", "prd", "live"];
 const OF_COMPOSE: [&str; 2] = ["compose", "docker-compose"];
 const FROM_THE_LOG: &str =
     "Pass the `ProducerConfig values:` and `ConsumerConfig values:` blocks of the application's log";
@@ -36,6 +37,15 @@ pub fn incomplete(source: Source<'_>, open: &dyn Fn(&str) -> Option<String>) -> 
         let stems: Vec<String> = profiles.iter().map(|profile| format!("application-{profile}")).collect();
         if let Some(other) = with_settings(&stems, &ENDINGS) {
             return Some(joined(file, &other));
+        }
+        // The deployment selects the profile, whatever the file activates.
+        let deployed = OF_PRODUCTION.map(|profile| format!("application-{profile}"));
+        if let Some(other) = with_settings(&deployed, &ENDINGS).filter(|_| source.choice.is_empty()) {
+            let active = if profiles.is_empty() { "default".to_owned() } else { profiles.join(",") };
+            return Some(format!(
+                "in production, {}\nTo test without that profile, pass {file}#{active}",
+                joined(file, &other)
+            ));
         }
         let other = with_settings(&[stem.to_owned(), format!("config/{stem}")], &ENDINGS)?;
         Some(format!("the application also loads {other}, and only one file is read. {FROM_THE_LOG}"))

@@ -169,6 +169,7 @@ fn a_file_is_incomplete_if_its_program_also_loads_one_beside_it() {
             "ProducerConfig values",
         ),
         ("application.yml", spring, ("application-dev.yml", acks), ""),
+        ("application.yml", acks, ("application-production.yml", acks), "pass application.yml#default"),
         ("application.yml#default", spring, ("application-prod.yml", acks), ""),
         ("application.yml", spring, ("application-prod.yml", "server.port: 1"), ""),
         ("application.yml", spring, ("application.properties", acks), "also loads application.properties"),
