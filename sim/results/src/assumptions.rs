@@ -1,13 +1,12 @@
 //! The sentence about what a run assumes.
 
-use crate::artifact::{Assumption, RunArtifact};
+use crate::artifact::Assumption;
 
 /// The most that it names. `run.json` has all, and "Settings read" marks every placeholder.
 const NAMED_MAX: usize = 5;
 
 /// `Assumed: replication factor 3, as no file gives one; acks=all, the default of ${ACKS}.`
-pub(crate) fn sentence(artifact: &RunArtifact) -> Option<String> {
-    let all = &artifact.assumptions;
+pub(crate) fn sentence(all: &[Assumption]) -> Option<String> {
     let mut named: Vec<String> = all.iter().take(NAMED_MAX).map(words).collect();
     named.extend((all.len() > NAMED_MAX).then(|| format!("and {} more", all.len() - NAMED_MAX)));
     (!all.is_empty()).then(|| format!("Assumed: {}.", named.join("; ")))

@@ -23,6 +23,9 @@ pub struct Swarm {
     pub options: Vec<String>,
     /// What the reader should know about these options, in sentences.
     pub notes: Vec<String>,
+    /// With the user's settings, the sentences about what was simulated and what was assumed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub basis: Option<String>,
     /// Whether it was interrupted.
     pub partial: bool,
     /// The worlds that ran.
@@ -181,7 +184,12 @@ impl Swarm {
                 (Outcome::Held, "held", format!("No finding in {worlds}. {bound}"))
             }
         };
-        (outcome, format!("{} {}", outcome.glyph(), word.to_uppercase()), format!("{sentence}{partial}"))
+        let basis = self.basis.as_ref().map(|basis| format!(" {basis}")).unwrap_or_default();
+        (
+            outcome,
+            format!("{} {}", outcome.glyph(), word.to_uppercase()),
+            format!("{sentence}{partial}{basis}"),
+        )
     }
 
     /// What ran, in a sentence.

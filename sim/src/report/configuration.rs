@@ -96,12 +96,10 @@ fn written(places: &Places<'_>, file: &str, line: usize) -> String {
 }
 
 /// What any variant assumes, each once, with the replication factor first.
-pub(super) fn assumptions(scenario: &Scenario, campaign: &Campaign) -> Vec<Assumption> {
+pub(super) fn assumptions<'p>(scenario: &Scenario, plans: impl Iterator<Item = &'p Plan>) -> Vec<Assumption> {
     let or_scenario = |file: String| if file.is_empty() { file_of(scenario) } else { file };
     let mut all = Vec::new();
-    for assumption in
-        campaign.variants.iter().flat_map(|result| &scenario.variants[result.variant].assumptions)
-    {
+    for assumption in plans.flat_map(|plan| &plan.assumptions) {
         let shown = match assumption.clone() {
             plan::Assumption::Replication { factor } => Assumption::Replication { factor },
             plan::Assumption::Placeholder { setting, value, variable } => {

@@ -21,7 +21,7 @@ use tribunal_results::artifact::{
 };
 use tribunal_scenario::expect::Claim;
 use tribunal_scenario::plan::Library;
-use tribunal_scenario::{Diagnostic, Scenario};
+use tribunal_scenario::{Diagnostic, Plan, Scenario};
 
 use crate::campaign::{Campaign, verdict};
 use crate::judge::exhibit::{hash_text, replay_command};
@@ -45,7 +45,7 @@ pub fn artifact(
             engine_version: version.to_owned(),
             protocol_variant: protocols.join(", "),
             causes: protocols.iter().map(|name| Cause::setting("protocol", name)).collect(),
-            simulated: simulated(scenario, campaign),
+            simulated: simulated(plans(scenario, campaign)),
             network: scenario.run.network.to_string(),
             reproduce: String::new(),
             event_hash: String::new(),
@@ -57,7 +57,7 @@ pub fn artifact(
         expectations: verdict::expectations(scenario, campaign),
         campaign: seeds(scenario, campaign),
         configuration: configuration::settings(scenario, campaign),
-        assumptions: configuration::assumptions(scenario, campaign),
+        assumptions: configuration::assumptions(scenario, plans(scenario, campaign)),
         not_tested: verdict::not_tested(scenario, campaign),
         warnings: configuration::warnings(warnings),
         coverage: coverage(campaign),
@@ -84,9 +84,13 @@ fn protocols(scenario: &Scenario, campaign: &Campaign) -> Vec<&'static str> {
     names
 }
 
-fn simulated(scenario: &Scenario, campaign: &Campaign) -> Vec<Simulated> {
+fn plans<'s>(scenario: &'s Scenario, campaign: &'s Campaign) -> impl Iterator<Item = &'s Plan> {
+    campaign.variants.iter().map(|result| &scenario.variants[result.variant])
+}
+
+fn simulated<'p>(plans: impl Iterator<Item = &'p Plan>) -> Vec<Simulated> {
     let mut all = Vec::new();
-    for plan in campaign.variants.iter().flat_map(|result| scenario.variants[result.variant].each_site()) {
+    for plan in plans.flat_map(Plan::each_site) {
         let kafka = plan.cluster.kafka;
         let others = plan.libraries().filter(|library| *library != Library::Java(kafka.version));
         let one = Simulated {

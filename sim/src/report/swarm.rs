@@ -2,9 +2,8 @@
 
 use tribunal_results::Cause;
 use tribunal_results::swarm::{FORMAT, Finding, Swarm, Verdict, Worlds};
-use tribunal_scenario::action;
+use tribunal_scenario::{Plan, Scenario, action};
 use tribunal_worlds::Fixed;
-use tribunal_worlds::Own;
 
 use crate::campaign::shrink::Kind;
 use crate::campaign::swarm::{self, Group, Tally};
@@ -39,16 +38,15 @@ fn finding((kind, group): (&Kind, &Group)) -> Finding {
     Finding { verdict, name, worlds: worlds(&group.worlds), world, example, also, small: None }
 }
 
-/// What somebody who tests their own settings could misread.
-fn notes(own: &Own) -> Vec<String> {
-    let replicas = format!(
-        "The topic has a replication factor of {}: that of --topic or default.replication.factor, or else 3.",
-        own.replicas
-    );
-    let outages = "Outages and failed sends during a fault are not findings. `tribunal trial` measures them.";
-    let is_shaped = own.broker.is_some() || own.topic.is_some();
-    is_shaped.then_some(replicas).into_iter().chain([outages.to_owned()]).collect()
+/// What the headline says about the version and the assumptions of a plan with the user's files.
+pub fn basis(scenario: &Scenario, plan: &Plan) -> String {
+    let assumptions = super::configuration::assumptions(scenario, [plan].into_iter());
+    tribunal_results::headline::basis(&super::simulated([plan].into_iter()), &assumptions)
 }
+
+/// What somebody who tests their own settings could misread.
+const OUTAGES: &str =
+    "Outages and failed sends during a fault are not findings. `tribunal trial` measures them.";
 
 /// A swarm from world `first` on, before its findings are shrunk. They are in the order of [`Tally::groups`].
 pub fn of(
@@ -72,7 +70,8 @@ pub fn of(
         first,
         last: tally.last.unwrap_or(first),
         options: options.to_vec(),
-        notes: fixed.own.iter().flat_map(notes).collect(),
+        notes: fixed.own.iter().map(|_| OUTAGES.to_owned()).collect(),
+        basis: fixed.own.as_ref().map(|own| own.basis.clone()),
         partial,
         worlds: tally.worlds,
         classes,

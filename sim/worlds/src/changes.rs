@@ -59,7 +59,7 @@ fn of_settings(draw: &mut Draw, scene: &mut Scene<'_>, once: &Table) {
     if scene.program.is_none() && scene.timing.is_short && !scene.is_compacted && draw.percent(10) {
         let grow = table! { "action" => "add-partitions", "target" => topic.as_str(), "partitions" => scene.partitions + 1 };
         scene.fault("grow", once.clone(), grow);
-        scene.unpromised.push(("order-per-key", Accepted::Events));
+        scene.unpromised.push(("order-per-key", Accepted::Events("adding partitions")));
     }
     if draw.percent(15) {
         let (target, config) = draw.one(&[

@@ -19,15 +19,22 @@ pub enum Accepted {
     SiteLoss(&'static str),
     /// The restart of a producer.
     ProducerRestart,
-    /// A sequence of events in which no setting has a part.
-    Events,
+    /// A sequence of events in which no setting has a part, and whose description begins so.
+    Events(&'static str),
 }
 
 /// What no setting of Kafka prevents: a guarantee, and the cause of its violation.
-pub(crate) const NEVER_PROMISED: [(&str, Accepted); 5] = [
+pub(crate) const NEVER_PROMISED: [(&str, Accepted); 11] = [
     // A request can arrive after its client has given it up.
     ("order-per-partition", Accepted::ProducerRestart),
     ("commits-never-regress", Accepted::Setting("request.timeout.ms")),
+    ("commits-never-regress", Accepted::Setting("socket.timeout.ms")),
+    ("acknowledged-commit-survives", Accepted::Setting("request.timeout.ms")),
+    ("acknowledged-commit-survives", Accepted::Setting("socket.timeout.ms")),
+    // The Java producer has bugs in its sequence numbers.
+    ("no-duplicates", Accepted::Events("Kafka's bug ")),
+    ("order-per-partition", Accepted::Events("Kafka's bug ")),
+    ("recovers", Accepted::Events("Kafka's bug ")),
     // A group waits while every replica of its offsets is down.
     ("groups-progress", Accepted::Value("offsets.topic.replication.factor", "3")),
     ("groups-progress", Accepted::Value("offsets.topic.replication.factor", "5")),

@@ -203,7 +203,7 @@ fn group(draw: &mut Draw, scene: &mut Scene<'_>, has_transactions: bool) {
     if timing.is_short {
         config.extend(table! { "max.poll.interval.ms" => 2 * timing.member_session });
     }
-    if draw.percent(35) {
+    if draw.percent(35) && scene.own.is_none_or(|own| own.kafka.is_none() && own.consumer_client.is_none()) {
         config.extend(table! { "group.protocol" => "consumer" });
         scene.has_kip_848 = true;
         scene.cast.apis.push("ConsumerGroupHeartbeat");

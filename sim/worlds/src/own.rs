@@ -14,6 +14,14 @@ pub struct Own {
     pub producer: Option<Table>,
     /// The `config` of a group's members, and the group's `commit`.
     pub consumer: Option<(Table, String)>,
+    /// The cluster's `kafka`, unless it is the default.
+    pub kafka: Option<String>,
+    /// The producers' `client`, unless it follows from the cluster or from their settings.
+    pub producer_client: Option<String>,
+    /// The same for the group.
+    pub consumer_client: Option<String>,
+    /// The sentences of a headline about what is simulated, and what is assumed.
+    pub basis: String,
     /// The brokers that the settings need.
     pub brokers: u32,
     /// The partitions of the topic, if the settings give them.

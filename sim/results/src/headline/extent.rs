@@ -121,7 +121,7 @@ pub(super) fn notes(Scope { artifact, variants }: Scope<'_, '_>) -> Vec<String> 
         catch_up::sentence(variants),
         throughput::limit_reached(variants),
         artifact.alerts.as_ref().map(crate::artifact::AlertTrial::sentence),
-        crate::assumptions::sentence(artifact),
+        crate::assumptions::sentence(&artifact.assumptions),
     ];
     all.into_iter().flatten().collect()
 }

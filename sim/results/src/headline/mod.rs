@@ -7,6 +7,8 @@ mod extent;
 pub(crate) mod rule;
 mod simulated;
 
+pub use simulated::basis;
+
 use std::fmt;
 
 use rule::{Finding, Rank, Scope};

@@ -1,7 +1,14 @@
 //! Which Kafka a verdict is about.
 
-use crate::artifact::Simulated;
+use crate::artifact::{Assumption, Simulated};
 use crate::format;
+
+/// The sentences about what was simulated and what was assumed, for a result that is not a campaign's.
+#[must_use]
+pub fn basis(simulated: &[Simulated], assumptions: &[Assumption]) -> String {
+    let both = sentence(simulated).into_iter().chain(crate::assumptions::sentence(assumptions));
+    both.collect::<Vec<_>>().join(" ")
+}
 
 /// `Simulated: Kafka 3.7, with librdkafka.` Older files do not say.
 pub(super) fn sentence(all: &[Simulated]) -> Option<String> {

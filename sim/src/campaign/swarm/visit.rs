@@ -111,9 +111,8 @@ pub(super) fn accepts(world: &World, guarantee: Guarantee, cause: &Cause) -> boo
         (Accepted::Action(its), Cause::Action { name, .. })
         | (Accepted::Fault(its), Cause::Fault { name })
         | (Accepted::SiteLoss(its), Cause::SiteLoss { name }) => its == name,
-        (Accepted::ProducerRestart, Cause::ProducerRestart) | (Accepted::Events, Cause::Events { .. }) => {
-            true
-        }
+        (Accepted::ProducerRestart, Cause::ProducerRestart) => true,
+        (Accepted::Events(prefix), Cause::Events { description }) => description.starts_with(prefix),
         _ => false,
     })
 }

@@ -79,6 +79,26 @@ fn a_finding_fails_in_its_printed_world_and_in_its_small_scenario() {
 }
 
 #[test]
+fn worlds_have_the_versions_of_the_files_and_the_headline_says_what_is_assumed() {
+    let folder = folder("swarm-versions");
+    let compose = "services: { kafka: { image: 'apache/kafka:3.7.0', environment: { KAFKA_DEFAULT_REPLICATION_FACTOR: '${RF:-3}' } } }";
+    fs::write(folder.join("kafka.yml"), compose).expect("written");
+    let log = "INFO ProducerConfig values:\n\tacks = -1\n\tlinger.ms = 7\n\nINFO Kafka version: 3.4.1\n";
+    fs::write(folder.join("app.log"), log).expect("written");
+    let own = "--broker kafka.yml --producer app.log";
+    for world in 1..=8 {
+        let text = done(&folder, &format!("swarm --print {world} {own}"));
+        assert!(text.contains("kafka = \"3.7.0\"") && text.contains("client = \"java 3.4.1\""), "{text}");
+        fs::write(folder.join("world.toml"), text).expect("written");
+        done(&folder, "check world.toml");
+    }
+    let output = tribunal(&folder, &format!("swarm --worlds 1 {own} --no-report"));
+    let said = String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
+    let basis = "Simulated: Kafka 3.7.0, and clients of java 3.4.1. Assumed: default.replication.factor=3, the default of ${RF}.";
+    assert!(said.contains(basis), "{said}");
+}
+
+#[test]
 fn own_settings_are_in_every_world_and_their_secrets_in_no_output() {
     let folder = folder("swarm-own");
     let secret = "acks=0\nssl.keystore.password=hunter2\n";

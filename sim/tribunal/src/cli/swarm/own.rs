@@ -65,6 +65,7 @@ impl OwnFiles {
         let config = |path: &[&str]| -> Table {
             draft.get(&[path, &["config"]].concat()).and_then(Value::as_table).cloned().unwrap_or_default()
         };
+        let text = |path: &[&str]| draft.get(path).and_then(Value::as_str).map(str::to_owned);
         let (topic, producer, consumer) =
             (plan.topics.first()?, plan.producers.first()?, plan.consumers.first()?);
         let (broker, member) = (&plan.cluster.config, consumer.config.membership.as_ref()?);
@@ -79,6 +80,10 @@ impl OwnFiles {
                 .consumer
                 .as_ref()
                 .map(|_| (config(&["consumer", &consumer.name]), (*commit).to_owned())),
+            kafka: text(&["cluster", "kafka"]),
+            producer_client: text(&["producer", &producer.name, "client"]),
+            consumer_client: text(&["consumer", &consumer.name, "client"]),
+            basis: tribunal_sim::report::swarm::basis(trial, plan),
             brokers: plan.cluster.brokers.into(),
             partitions: has_topic.then_some(topic.partitions.unsigned_abs()),
             replicas: topic.replication.unsigned_abs().into(),
