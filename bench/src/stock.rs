@@ -242,7 +242,7 @@ impl Client {
         let producer = Producer::start(platform.clone(), bootstrap, &name, config, self.rng.fork("client"));
         let mut sends = FuturesUnordered::new();
         let mut next = platform.clock().now().mono.after(self.gap());
-        for sequence in 0.. {
+        for sequence in 0..u64::MAX {
             let mut alarm = std::pin::pin!(platform.clock().sleep_until(next).fuse());
             loop {
                 select_biased! {

@@ -260,7 +260,7 @@ impl From<&TopicName> for TopicName {
 
 impl fmt::Debug for TopicName {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{:?}", &self.text)
+        write!(formatter, "{:?}", self.text)
     }
 }
 

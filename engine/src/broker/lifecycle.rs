@@ -134,10 +134,7 @@ impl Broker {
                 let request = BrokerHeartbeatRequest {
                     broker: self.settings.node,
                     broker_epoch,
-                    current_metadata_offset: self
-                        .metadata_fetch
-                        .applied()
-                        .map_or(Offset::NONE, |offset| offset),
+                    current_metadata_offset: self.metadata_fetch.applied().unwrap_or(Offset::NONE),
                     want_fence: self.lifecycle.storage_failed,
                     want_shut_down: self.shutdown.is_wanted(),
                     log_ends: self.log_ends(),

@@ -417,7 +417,7 @@ impl<'a> ChangeBuilder<'a> {
             }
             let is_longer = |(_, other): &(NodeId, Reach)| *other > log && other.end > self.deleted();
             if let Some((longer, _)) = self.longest(&self.replicas).filter(is_longer) {
-                return Some(longer).filter(|_| !is_old);
+                return (!is_old).then_some(longer);
             }
         }
         if log.end > Offset::ZERO {

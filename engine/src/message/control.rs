@@ -698,9 +698,9 @@ fn put_log_ends(ends: &[LogEnd]) -> Bytes {
 }
 
 fn log_ends(bytes: &Bytes) -> Result<Vec<LogEnd>, Malformed> {
-    if !bytes.len().is_multiple_of(LOG_END_BYTES) {
+    let (ends, []) = bytes.as_chunks::<LOG_END_BYTES>() else {
         return Err(malformed("the log ends of a heartbeat are torn"));
-    }
+    };
     let end = |mut bytes: &[u8]| LogEnd {
         topic: TopicId(Uuid::from_u128(bytes.get_u128())),
         partition: PartitionIndex(bytes.get_i32()),
@@ -709,7 +709,7 @@ fn log_ends(bytes: &Bytes) -> Result<Vec<LogEnd>, Malformed> {
         end: Offset(bytes.get_i64()),
         ..LogEnd::default()
     };
-    Ok(bytes.chunks_exact(LOG_END_BYTES).map(end).collect())
+    Ok(ends.iter().map(|bytes| end(bytes)).collect())
 }
 
 fn put_reaches(ends: &[LogEnd], get: fn(&LogEnd) -> Option<Reach>) -> Bytes {
@@ -724,10 +724,8 @@ fn put_reaches(ends: &[LogEnd], get: fn(&LogEnd) -> Option<Reach>) -> Bytes {
 
 fn read_reaches(bytes: &Bytes, ends: &mut [LogEnd], set: fn(&mut LogEnd, Reach)) -> Outcome {
     let torn = || malformed("the further log ends of a heartbeat are torn");
-    if !bytes.len().is_multiple_of(REACH_BYTES) {
-        return Err(torn());
-    }
-    for mut bytes in bytes.chunks_exact(REACH_BYTES) {
+    let (reaches, []) = bytes.as_chunks::<REACH_BYTES>() else { return Err(torn()) };
+    for mut bytes in reaches.iter().map(|reach| reach.as_slice()) {
         let end =
             usize::try_from(bytes.get_u32()).ok().and_then(|place| ends.get_mut(place)).ok_or_else(torn)?;
         set(end, Reach { last_epoch: LeaderEpoch(bytes.get_i32()), end: Offset(bytes.get_i64()) });

@@ -83,7 +83,7 @@ impl Damage {
             file,
             kind,
             first_offset,
-            gone_from: Some(first_offset).filter(|_| kind != DamageKind::Corrupted),
+            gone_from: (kind != DamageKind::Corrupted).then_some(first_offset),
         }
     }
 

@@ -163,6 +163,6 @@ impl Hits {
         }
         let mut hit =
             fault.targets.iter().chain(self.sides.get(&label).into_iter().flat_map(Sides::hit_on_b));
-        Some((fault.began?, fault.ended)).filter(|_| hit.any(|name| name == target))
+        hit.any(|name| name == target).then_some((fault.began?, fault.ended))
     }
 }

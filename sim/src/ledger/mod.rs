@@ -57,13 +57,11 @@ impl Ledger {
     }
 
     /// The entries of a log or a client, by time.
-    #[must_use]
     pub fn of(&self, scope: &Scope) -> impl DoubleEndedIterator<Item = &Entry> + Clone + use<'_> {
         self.by_scope.get(scope).into_iter().flatten().map(|id| self.entry(*id))
     }
 
     /// The entries of a log, by time.
-    #[must_use]
     pub fn of_log(&self, log: &TopicPartition) -> impl DoubleEndedIterator<Item = &Entry> + Clone + use<'_> {
         self.of(&Scope::Log(log.clone()))
     }

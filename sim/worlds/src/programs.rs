@@ -38,7 +38,8 @@ fn stream(draw: &mut Draw, scene: &mut Scene<'_>) {
             table! { "window" => "hopping", "size" => "2s", "advance" => "1s" },
             table! { "window" => "session", "gap" => "1s", "grace" => "1s" },
         ];
-        let window = Some(draw.one(&windows)).filter(|_| draw.percent(65));
+        let window = draw.one(&windows);
+        let window = draw.percent(65).then_some(window);
         let mut aggregate = table! { "aggregate" => draw.one(&["count", "sum", "last"]) };
         if window.is_some() && draw.percent(50) {
             aggregate.extend(table! { "emit" => "closed" });

@@ -81,7 +81,8 @@ fn strike(draw: &mut Draw, scene: &mut Scene<'_>, before: u32) -> Step {
         format!("isr({PARTITION}) < {}", scene.min_in_sync()),
         format!("unreplicated({PARTITION}) >= 1"),
     ];
-    let event = Some(draw.one(&events)).filter(|_| draw.percent(30));
+    let event = draw.one(&events);
+    let event = draw.percent(30).then_some(event);
     let timeouts =
         [0, 0, timing.replica_lag * 3 / 2, timing.broker_session, timing.broker_session + timing.replica_lag];
     let at = before

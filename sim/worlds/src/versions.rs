@@ -76,7 +76,7 @@ fn take(own: &Own, tables: &mut Table) {
     {
         match (kind, own) {
             ("cluster", Own { kafka: Some(version), .. }) => {
-                drop(tables.insert("kafka".to_owned(), version.as_str().into()))
+                drop(tables.insert("kafka".to_owned(), version.as_str().into()));
             }
             ("producer", Own { producer_client: Some(client), .. })
             | ("consumer", Own { consumer_client: Some(client), .. }) => {

@@ -438,7 +438,7 @@ impl Broker {
             }
             (Some((wanted, fetched)), outcome @ (Ok(DiskDone::Done) | Err(_))) => {
                 fetched.error = ErrorCode::KafkaStorageError;
-                missing = Some(wanted.clone()).filter(|_| outcome == Err(DiskError::NotFound));
+                missing = (outcome == Err(DiskError::NotFound)).then(|| wanted.clone());
             }
             (None, _) => panic!("read of a slot the fetch does not have"),
         }

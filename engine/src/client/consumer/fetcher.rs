@@ -358,7 +358,7 @@ impl<P: Platform> Shared<P> {
             // Without a policy nobody but the caller moves the position (Kafka's LogTruncationException).
             assigned.stuck = self.config.auto_offset_reset == OffsetReset::None;
             let parting = Position { offset: to, leader_epoch: answer.leader_epoch };
-            assigned.position = Some(parting).filter(|_| !assigned.stuck);
+            assigned.position = (!assigned.stuck).then_some(parting);
             state.events.push(ConsumerEvent::Truncated { partition: partition.clone(), from, to });
         }
     }

@@ -14,10 +14,9 @@ pub(super) fn murmur2(bytes: &[u8]) -> u32 {
     const SHIFT: u32 = 24;
     let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
     let mut hash = 0x9747_b28c ^ length;
-    let words = bytes.chunks_exact(4);
-    let rest = words.remainder();
+    let (words, rest) = bytes.as_chunks::<4>();
     for word in words {
-        let mut mixed = u32::from_le_bytes([word[0], word[1], word[2], word[3]]).wrapping_mul(MIX);
+        let mut mixed = u32::from_le_bytes(*word).wrapping_mul(MIX);
         mixed ^= mixed >> SHIFT;
         hash = hash.wrapping_mul(MIX) ^ mixed.wrapping_mul(MIX);
     }

@@ -101,7 +101,7 @@ impl ConsumerRecord {
             }
             _ => put_end(&mut value),
         }
-        (key, Some(value).filter(|_| is_there))
+        (key, is_there.then_some(value))
     }
 
     /// The record of a key whose kind was read; `None` if the kind is none of ours.

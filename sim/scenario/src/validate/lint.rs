@@ -265,7 +265,7 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
                 plan.cluster.brokers
             );
             let help = "lower offsets.topic.replication.factor, or add brokers";
-            push(mark.clone(), message, help);
+            push(mark, message, help);
         }
     }
 }

@@ -80,7 +80,7 @@ impl Log {
         let settings = LogSettings::of(plan, &name.topic);
         Log {
             name: name.clone(),
-            replication: Some(settings.replication.1).filter(|_| !is_reassigned(plan, name)),
+            replication: (!is_reassigned(plan, name)).then_some(settings.replication.1),
             min_isr: settings.min_isr.1,
             truth: TrueLog::default(),
             replicas: BTreeMap::new(),

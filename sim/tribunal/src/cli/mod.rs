@@ -177,7 +177,6 @@ impl Streams<'_> {
 }
 
 /// Runs the command line of this process.
-#[must_use]
 pub(crate) fn main() -> ExitCode {
     let cli = Cli::parse();
     let (mut out, mut err) = (Printable(io::stdout().lock()), Printable(io::stderr()));

@@ -85,7 +85,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     // Later runs only prove a cause, with another plan.
     let is_first = AtomicBool::new(true);
     let runner = |plan: &_, seed| {
-        let log = Some(arguments.log).filter(|_| is_first.swap(false, Ordering::Relaxed));
+        let log = is_first.swap(false, Ordering::Relaxed).then_some(arguments.log);
         let trace: Option<tribunal_runtime::LineSink> = (log == Some(Log::Full)).then(|| {
             let sink: tribunal_runtime::LineSink = Box::new(|line: &str| {
                 // Whoever closed the pipe has seen enough; the run goes on to its verdict.

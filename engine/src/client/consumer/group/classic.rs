@@ -341,7 +341,7 @@ impl Membership for Classic {
                     }
                     self.phase = Phase::Joining;
                 }
-                Some(Work::Revoke(gone)).filter(|_| self.phase == Phase::Stable)
+                (self.phase == Phase::Stable).then_some(Work::Revoke(gone))
             }
         }
     }

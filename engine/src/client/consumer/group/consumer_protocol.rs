@@ -102,11 +102,11 @@ impl ConsumerMember {
             member_epoch: if joins { ConsumerGroupHeartbeatRequest::JOIN } else { self.epoch },
             instance_id: self.config.group_instance_id.clone(),
             rack_id: self.rack.clone().filter(|_| all),
-            rebalance_timeout: Some(self.config.max_poll_interval).filter(|_| all),
-            subscribed_topic_names: Some(self.topics.clone()).filter(|_| topics_changed),
+            rebalance_timeout: all.then_some(self.config.max_poll_interval),
+            subscribed_topic_names: topics_changed.then(|| self.topics.clone()),
             subscribed_topic_regex: None,
             server_assignor: self.config.group_remote_assignor.clone().filter(|_| all),
-            topic_partitions: Some(owned.iter().map(list).collect()).filter(|_| owned_changed),
+            topic_partitions: owned_changed.then(|| owned.iter().map(list).collect()),
         };
         self.told = Some(Told { topics: self.topics.clone(), owned });
         self.news = false;

@@ -291,7 +291,7 @@ mod lent {
             assert_eq!(before.file().metadata().expect("a file").len() == 60_000, in_place);
             // What is lent from now on may be cut in place again.
             let after = lend(&disk, &name, 0, 50_000);
-            perform(&disk, DiskOp::Truncate { file: name.clone(), length: 55_000 }).expect("cut");
+            perform(&disk, DiskOp::Truncate { file: name, length: 55_000 }).expect("cut");
             assert_eq!(after.file().metadata().expect("a file").len() == 55_000, !in_place);
         }
     }

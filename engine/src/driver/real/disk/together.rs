@@ -113,7 +113,7 @@ fn trusted_system(root: &Path) -> Option<(u64, Arc<File>)> {
     let file = File::open(root).ok()?;
     let kind = u64::try_from(rustix::fs::fstatfs(&file).ok()?.f_type).ok()?;
     let is_trusted = is_at_least(&release, (5, 8)) && TRUSTED.contains(&kind);
-    Some((system_of(root)?, Arc::new(file))).filter(|_| is_trusted)
+    is_trusted.then_some((system_of(root)?, Arc::new(file)))
 }
 
 #[cfg(not(target_os = "linux"))]

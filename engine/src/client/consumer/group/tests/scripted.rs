@@ -106,7 +106,7 @@ fn answer(script: &mut Script, request: &Request) -> Answer {
                 member_id: Some(heartbeat.member_id.clone()),
                 member_epoch: script.generation,
                 heartbeat_interval: Duration::from_secs(3),
-                assignment: Some(all).filter(|_| joins),
+                assignment: joins.then_some(all),
             }
             .into()
         }
