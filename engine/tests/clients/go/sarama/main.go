@@ -71,7 +71,7 @@ func ask(brokers []string, version sarama.KafkaVersion) {
 	check(admin.CreateTopic(topic, &sarama.TopicDetail{NumPartitions: 1, ReplicationFactor: 3}, false))
 	producer, err := sarama.NewSyncProducer(brokers, config)
 	check(err)
-	for i := 0; i < records; i++ {
+	for i := range records {
 		_, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: topic, Value: sarama.StringEncoder(fmt.Sprint(i))})
 		check(err)
 	}
