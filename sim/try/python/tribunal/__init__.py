@@ -1,7 +1,5 @@
 """A Kafka cluster that tests can inject faults into. docs/control-port.md describes faults and expressions."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
