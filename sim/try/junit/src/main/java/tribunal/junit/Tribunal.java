@@ -1,7 +1,5 @@
 package tribunal.junit;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -20,6 +18,8 @@ import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A Kafka cluster for a test class, which is empty for each test. Register it in a static field with {@code @RegisterExtension}.
@@ -106,7 +106,7 @@ public final class Tribunal implements BeforeAllCallback, AfterEachCallback, Aft
                 .method(method, HttpRequest.BodyPublishers.ofByteArray(JSON.writeValueAsBytes(body))).build();
             HttpResponse<byte[]> response = http.send(request, HttpResponse.BodyHandlers.ofByteArray());
             JsonNode result = JSON.readTree(response.body());
-            if (response.statusCode() != 200) throw new AssertionError(result.get("error").asText());
+            if (response.statusCode() != 200) throw new AssertionError(result.get("error").asString());
             return result;
         } catch (IOException error) {
             throw new UncheckedIOException(error);
