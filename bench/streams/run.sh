@@ -12,7 +12,7 @@ here=$PWD/engine/tests/kafka
 
 records=${1:-6000000} rounds=${2:-3}
 cargo build --release --locked --quiet --bin tribunal --example streams
-javac -nowarn -d "$work/classes" -cp "$jars/*" bench/streams/Streams.java
+javac --release 25 -nowarn -d "$work/classes" -cp "$jars/*" bench/streams/Streams.java
 printf '%s\n' log.retention.ms=-1 group.initial.rebalance.delay.ms=0 offsets.topic.replication.factor=1 >"$work/cluster.properties"
 serve_tribunal target/release/tribunal "$work/cluster.properties" 1
 target/release/examples/streams "$bootstrap" fill "$records" fill

@@ -10,10 +10,10 @@ here=$PWD/engine/tests/kafka
 # shellcheck source=engine/tests/kafka/servers.sh
 . "$here/servers.sh"
 
-client=target/ci/kafka-python-3.0.12-confluent-kafka-2.16.1
+client=target/ci/kafka-python-3.0.13-confluent-kafka-2.16.2
 if [ ! -e "$client/installed" ]; then
     python3 -m venv --clear "$client"
-    "$client/bin/pip" install --quiet --disable-pip-version-check kafka-python==3.0.12 confluent-kafka==2.16.1
+    "$client/bin/pip" install --quiet --disable-pip-version-check kafka-python==3.0.13 confluent-kafka==2.16.2
     touch "$client/installed"
 fi
 

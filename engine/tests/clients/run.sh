@@ -31,22 +31,24 @@ trap '[ -z "$server" ] || { kill -TERM "$server" 2>/dev/null && wait "$server"; 
 
 # The versions the scripts were written for.
 kcat_version=1.7.1
-confluent_version=2.16.1
+confluent_version=2.16.2
 confluent_older=2.8.2
-kafka_python_version=3.0.12
+kafka_python_version=3.0.13
 
 # python_client NAME REQUIREMENT...: packages in a folder of their own, made whole or not at all.
+python=python3
 python_client() {
-    local folder=$cache/$1
+    local folder
+    folder=$cache/$1-$("$python" -c 'import sys; print(sys.implementation.cache_tag)') || exit
     shift
     if [ ! -d "$folder" ]; then
         mkdir -p "$cache"
         local aside
         aside=$(mktemp -d "$cache/installing.XXXXXX")
-        timeout 300 python3 -m pip install --quiet --disable-pip-version-check --root-user-action ignore \
+        timeout 300 "$python" -m pip install --quiet --disable-pip-version-check --root-user-action ignore \
             --target "$aside" "$@" || {
             rm -rf "$aside"
-            echo "cannot install $* with pip: is python3 with pip here, and its package index reachable?" >&2
+            echo "cannot install $* with pip: is $python with pip here, and its package index reachable?" >&2
             exit 1
         }
         mv "$aside" "$folder"
@@ -155,10 +157,12 @@ for script in "${scripts[@]}"; do
                 "$tribunal" "$kcat"
             ;;
         exactly_once)
-            confluent=$(python_client "confluent-kafka-$confluent_older" "confluent-kafka==$confluent_older")
-            folder=$(python_client "kafka-python-$kafka_python_version" "kafka-python==$kafka_python_version" \
+            # The older confluent-kafka has no build for a later Python.
+            older=$(PYENV_VERSION=3.13 python3.13 -c 'import sys; print(sys.executable)')
+            confluent=$(python=$older python_client "confluent-kafka-$confluent_older" "confluent-kafka==$confluent_older")
+            folder=$(python=$older python_client "kafka-python-$kafka_python_version" "kafka-python==$kafka_python_version" \
                 lz4 zstandard python-snappy)
-            step "exactly once" env PYTHONPATH="$confluent:$folder" timeout 500 python3 "$here/exactly_once.py" "$tribunal"
+            step "exactly once" env PYTHONPATH="$confluent:$folder" timeout 500 "$older" "$here/exactly_once.py" "$tribunal"
             ;;
         restart)
             folder=$(python_client "confluent-kafka-$confluent_version" "confluent-kafka==$confluent_version")

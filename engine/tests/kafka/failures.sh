@@ -10,6 +10,6 @@ here=$(cd "$(dirname "$0")" && pwd)
 tribunal=$(command -v "${1:-target/release/tribunal}") || { echo "no such binary: ${1:-target/release/tribunal}" >&2 && exit 2; }
 jars=$("$here/jars.sh")
 classes=$jars/../failures
-javac -nowarn -d "$classes" -cp "$jars/*" "$here"/failures/*.java
+javac --release 25 -nowarn -d "$classes" -cp "$jars/*" "$here"/failures/*.java
 # `exec`, so that Ctrl-C and a signal reach the program that ends the nodes.
 exec java -Xmx512m -Dorg.slf4j.simpleLogger.defaultLogLevel=off -cp "$classes:$jars/*" Failures "$here/failures" "$(realpath "$tribunal")" "${@:2}"

@@ -10,7 +10,7 @@ if [ ! -d "$jars" ]; then
     aside=$(mktemp -d "$(dirname "$jars")/fetching.XXXXXX")
     timeout 600 mvn --quiet --batch-mode --file "$pom" dependency:copy-dependencies -DoutputDirectory="$aside" >&2 || {
         rm -rf "$aside"
-        echo "cannot fetch Kafka's jars with mvn: are Maven and a JDK from 17 on here, and is the package index reachable?" >&2
+        echo "cannot fetch Kafka's jars with mvn: are Maven and a JDK from 25 on here, and is the package index reachable?" >&2
         exit 1
     }
     mv "$aside" "$jars"

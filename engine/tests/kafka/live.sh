@@ -13,7 +13,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 target=${1:?expected the tribunal binary or --kafka}
 shift
 [ $# -gt 0 ] || set -- Racks Migration
-javac -nowarn -d "$work/classes" -cp "$jars/*" "$here"/live/*.java
+javac --release 25 -nowarn -d "$work/classes" -cp "$jars/*" "$here"/live/*.java
 if [ "$target" = --kafka ]; then
     serve_kafka "$here/live/cluster.properties" 4 a,b,c,a
 else

@@ -13,7 +13,7 @@ cd "$here/../../.."
 # shellcheck source=engine/tests/kafka/servers.sh
 . "$here/servers.sh"
 
-javac -nowarn -d "$work/classes" -cp "$jars/*" "$here"/*.java 2>&1 | grep -v '^Note:' || true
+javac --release 25 -nowarn -d "$work/classes" -cp "$jars/*" "$here"/*.java 2>&1 | grep -v '^Note:' || true
 
 # `apis` comes first: it creates the topics that coordinators need, each led by broker 1.
 dialogues=("$here"/dialogues/{apis,topics,configs,data,groups,offsets,consumers,transactions,admin,twice,past,migration}.txt)

@@ -16,6 +16,6 @@ trap 'rm -rf "$work"' EXIT
 
 cp -r scenarios "$work"
 (cd "$work" && python3 "$here/settings.py" "$tribunal" scenarios/{,museum/}*.toml >variants.json)
-javac -nowarn -d "$work/classes" -cp "$jars/*" "$here"/{Settings,Messages}.java 2>&1 | grep -v '^Note:' || true
+javac --release 25 -nowarn -d "$work/classes" -cp "$jars/*" "$here"/{Settings,Messages}.java 2>&1 | grep -v '^Note:' || true
 # Most of the time goes into starting: a JVM that optimizes less is done sooner.
 java -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=off -cp "$work/classes:$jars/*" Settings "$work" <"$work/variants.json"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Checks a report in Chromium: run.sh [report.html] [screenshot directory]. With BROWSER=firefox it runs the player in Firefox.
 # Without a file it checks the sample page that `cargo test -p tribunal-reports` leaves in target/tmp.
-# Installs what it needs: Debian's browser, and what drives it into target/browser-check.
+# Needs Node.js 26. Installs Debian's browser, and what drives it into target/browser-check.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../../.." && pwd)
@@ -14,11 +14,10 @@ mkdir -p "$shots"
 shots=$(cd "$shots" && pwd)
 
 case ${BROWSER:-} in
-    firefox) browser=firefox-esr driver=puppeteer-core@24 script=firefox.mjs ;;
+    firefox) browser=firefox-esr driver=puppeteer-core@26 script=firefox.mjs ;;
     *) browser=chromium driver=playwright-core@1 script=check.mjs ;;
 esac
 command -v "$browser" >/dev/null || { apt-get update -q && apt-get install -yq "$browser"; }
-command -v node >/dev/null || apt-get install -yq nodejs npm
 mkdir -p "$tools"
 cd "$tools"
 [ -f package.json ] || echo '{"private": true}' >package.json

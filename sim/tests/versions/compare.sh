@@ -21,7 +21,7 @@ for release in 3.9.1 4.4.0; do
     sed "s|<kafka.version>.*<|<kafka.version>$release<|; /kafka-streams/d" "$kafka/pom.xml" >"$work/pom.xml"
     jars=$("$kafka/jars.sh" "$work/pom.xml")
     mkdir "$work/$release"
-    javac -nowarn -proc:none -d "$work/classes" -cp "$jars/*" "$here"/{Cluster,Proxy,Outcomes}.java
+    javac --release 25 -nowarn -proc:none -d "$work/classes" -cp "$jars/*" "$here"/{Cluster,Proxy,Outcomes}.java
     echo "Kafka $release"
     timeout 1200 java -cp "$work/classes:$jars/*" -Dorg.slf4j.simpleLogger.defaultLogLevel=off Outcomes "$work/$release" | tee "$work/real"
     {

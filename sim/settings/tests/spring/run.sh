@@ -5,5 +5,5 @@ here=$(cd "$(dirname "$0")" && pwd)
 jars=$("$here/../../../../engine/tests/kafka/jars.sh" "$here/pom.xml")
 classes=$(mktemp -d)
 trap 'rm -rf "$classes"' EXIT
-javac -proc:none -cp "$jars/*" -d "$classes" "$here/Built.java"
+javac --release 25 -proc:none -cp "$jars/*" -d "$classes" "$here/Built.java"
 timeout 600 java -XX:TieredStopAtLevel=1 -cp "$classes:$jars/*" Built "$1"
