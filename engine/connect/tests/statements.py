@@ -24,8 +24,7 @@ def clock(rng):
 
 
 def real(rng):
-    """Small enough that Java 17 prints no needless digit."""
-    return f"'{rng.choice([0, 1, -1, 15, 123, -4567])}e{rng.randint(-9, 4)}'"
+    return f"'{rng.choice([0, 1, -1, 15, 123, -4567])}e{rng.randint(-30, 30)}'"
 
 
 def decimal(rng):
