@@ -76,6 +76,7 @@ def produce(count):
 
 
 def main():
+    mp.set_start_method("fork")
     admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
     for future in admin.create_topics([NewTopic(TOPIC, PARTITIONS, 3)]).values():
         future.result(30)
