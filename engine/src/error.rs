@@ -200,6 +200,18 @@ impl ErrorCode {
     pub fn is_error(self) -> bool {
         self != ErrorCode::None
     }
+
+    /// Whether it says that the client lacks a right.
+    #[must_use]
+    pub fn is_denial(self) -> bool {
+        matches!(
+            self,
+            ErrorCode::TopicAuthorizationFailed
+                | ErrorCode::GroupAuthorizationFailed
+                | ErrorCode::ClusterAuthorizationFailed
+                | ErrorCode::TransactionalIdAuthorizationFailed
+        )
+    }
 }
 
 impl fmt::Display for ErrorCode {

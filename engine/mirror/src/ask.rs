@@ -4,7 +4,11 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
-use tribunal_engine::client::{Admin, ConsumedRecord, Consumer, Kafka, Outcome, Producer, ProducerRecord};
+use tribunal_connect::Error;
+use tribunal_engine::client::{
+    Admin, ClientError, ConsumedRecord, Consumer, ConsumerEvent, Kafka, Outcome, Producer, ProducerRecord,
+    Refusal,
+};
 use tribunal_engine::config::Properties;
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::error::ErrorCode;
@@ -24,6 +28,7 @@ pub(crate) struct Cluster<P: Platform> {
     pub(crate) alias: String,
     pub(crate) kafka: Kafka<P>,
     pub(crate) admin: Admin<P>,
+    refusal: Refusal,
 }
 
 /// A record of one of the mirror's own topics, which have one partition.
@@ -37,7 +42,21 @@ pub(crate) fn decoded<T>(record: &ConsumedRecord, decode: impl Fn(&[u8], &[u8]) 
 
 impl<P: Platform> Cluster<P> {
     pub(crate) fn new(alias: &str, kafka: &Kafka<P>) -> Cluster<P> {
-        Cluster { alias: alias.to_owned(), kafka: kafka.fork(), admin: kafka.admin() }
+        Cluster {
+            alias: alias.to_owned(),
+            kafka: kafka.fork(),
+            admin: kafka.admin(),
+            refusal: kafka.refusal().clone(),
+        }
+    }
+
+    /// Why the flow cannot go on: a refused login, or a missing right to one of its own topics.
+    pub(crate) async fn refused(&self) -> Error {
+        Error::Fatal(format!("the cluster {}: {}", self.alias, self.refusal.wait().await))
+    }
+
+    fn deny(&self, right: &str, topic: &TopicName) {
+        self.refusal.note(&format!("TOPIC_AUTHORIZATION_FAILED for {topic}. Allow {right} on that topic"));
     }
 
     pub(crate) fn clock(&self) -> &P::Clock {
@@ -55,6 +74,8 @@ impl<P: Platform> Cluster<P> {
         loop {
             match self.clock().timeout(limit, question()).await {
                 Ok(Outcome::Ok(answer)) => return answer,
+                // The flow ends.
+                Ok(_) if self.refusal.error().is_some() => std::future::pending().await,
                 Ok(Outcome::Failed(error) | Outcome::Unknown(error)) => {
                     tracing::warn!(
                         "a request to the cluster {} at {} failed: {error}; trying again",
@@ -109,6 +130,12 @@ impl<P: Platform> Cluster<P> {
     pub(crate) async fn write(&self, producer: &Producer<P>, records: &[ProducerRecord]) -> Option<Offset> {
         let attempt = async || {
             let outcomes = join_all(records.iter().map(|record| producer.send(record.clone()))).await;
+            let is_denied = |outcome: &Outcome<_>| {
+                outcome.error() == Some(&ClientError::Broker(ErrorCode::TopicAuthorizationFailed))
+            };
+            if let Some(at) = outcomes.iter().position(is_denied) {
+                self.deny("Write", &records[at].topic);
+            }
             let last = outcomes.into_iter().try_fold(None, |_, outcome| Ok(outcome.into_result()?.offset));
             last.map_or_else(Outcome::Unknown, Outcome::Ok)
         };
@@ -119,6 +146,19 @@ impl<P: Platform> Cluster<P> {
     pub(crate) fn consumer(&self, client: &str, settings: &Properties) -> Consumer<P> {
         let pairs: Vec<_> = settings.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
         self.kafka.fork().client_id(client).consumer(&pairs).expect("the flow's settings are valid")
+    }
+
+    /// Takes the events of a consumer of the mirror's own topics.
+    pub(crate) fn hear(&self, consumer: &Consumer<P>) {
+        for event in consumer.take_events() {
+            match event {
+                ConsumerEvent::TopicDenied { topic } => self.deny("Read", &topic),
+                ConsumerEvent::FetchFailed { partition, error } if error.is_denial() => {
+                    self.deny("Read", &partition.topic);
+                }
+                _ => {}
+            }
+        }
     }
 
     /// Reads these partitions from their beginning to their present end. The consumer can go on from there.
@@ -134,6 +174,7 @@ impl<P: Platform> Cluster<P> {
         let mut ends = BTreeMap::new();
         while ends.len() < partitions.len() {
             ends = self.offsets(&partitions, OffsetSpec::Latest).await;
+            self.hear(&consumer);
             if ends.len() < partitions.len() {
                 tracing::warn!("cannot read {} in {}; trying again", partitions[0].topic, self.alias);
                 self.clock().sleep(POLL).await;
@@ -144,6 +185,7 @@ impl<P: Platform> Cluster<P> {
         };
         while ends.iter().any(|(partition, end)| is_before(partition, *end)) {
             let records = consumer.poll(PAUSE).await;
+            self.hear(&consumer);
             records.iter().for_each(&mut take);
             // A log that was truncated may never reach its former end.
             if records.is_empty() {

@@ -120,7 +120,7 @@ impl<P: Platform> Shared<P> {
         let follow = async {
             loop {
                 consumer.poll(POLL).await.iter().for_each(take);
-                consumer.take_events();
+                self.syncs_cluster().hear(&consumer);
             }
         };
         let emit = async {

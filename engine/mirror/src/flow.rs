@@ -6,7 +6,7 @@ use std::pin::pin;
 use std::rc::Rc;
 
 use futures_util::FutureExt as _;
-use futures_util::future::{Either, select, try_join_all};
+use futures_util::future::{Either, select, select_all, try_join_all};
 use tokio::sync::{Notify, Semaphore};
 use tribunal_connect::{Error, Worker};
 use tribunal_engine::client::{ConsumedRecord, Kafka, Offsets};
@@ -116,17 +116,31 @@ impl<P: Platform> Flow<P> {
     /// # Errors
     /// Why it cannot go on, such as records that the source has deleted before they were mirrored.
     pub async fn run_until(self, stop: impl Future<Output = ()>) -> Result<(), Error> {
-        let (shared, mut stop) = (Rc::new(self.0), pin!(stop));
+        let shared = Rc::new(self.0);
+        let mut refusal = None;
+        let stop = async {
+            let refused =
+                select_all([&shared.source, &shared.target].map(|cluster| cluster.refused().boxed_local()));
+            if let Either::Right(((error, ..), _)) = select(pin!(stop), refused).await {
+                refusal = Some(error);
+            }
+        };
+        let ended = Flow::own_and_run(&shared, stop).await;
+        refusal.map_or(ended, Err)
+    }
+
+    async fn own_and_run(shared: &Rc<Shared<P>>, stop: impl Future<Output = ()>) -> Result<(), Error> {
+        let mut stop = pin!(stop);
         // MirrorMaker's workers form a group instead, and a scenario has only one.
         let is_owned = shared.config.is_enabled && !shared.config.predicts_mirrormaker;
         let Some(topic) = shared.config.new_offsets_topic().filter(|_| is_owned) else {
-            return Flow::run(&shared, stop).await;
+            return Flow::run(shared, stop).await;
         };
-        let owner = match select(stop.as_mut(), pin!(Owner::claim(&shared, topic))).await {
+        let owner = match select(stop.as_mut(), pin!(Owner::claim(shared, topic))).await {
             Either::Left(_) => return Ok(()),
             Either::Right((claimed, _)) => claimed?,
         };
-        let ended = match select(pin!(owner.defend()), pin!(Flow::run(&shared, stop))).await {
+        let ended = match select(pin!(owner.defend()), pin!(Flow::run(shared, stop))).await {
             // It stores nothing more: its offsets would replace those of the new owner.
             Either::Left((error, _)) => return Err(error),
             Either::Right((ended, _)) => ended,

@@ -133,7 +133,7 @@ impl<'s, P: Platform> Owner<'s, P> {
                     state => is_asked |= state == Some(State::Starting),
                 }
             }
-            self.consumer.take_events();
+            log.shared.target.hear(&self.consumer);
             if is_asked {
                 log.write(State::Running(self.since)).await;
             }

@@ -12,14 +12,15 @@ mod tests;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use super::Bootstrap;
 use super::cluster::{Cluster, ClusterConfig};
 use super::connection::CallError;
 use super::offsets::{API_TIMEOUT, list_offsets};
-use super::outcome::{ClientError, Effect, Outcome, effect};
-use super::signal::{Signal, within};
+use super::outcome::{ClientError, Effect, Outcome, effect, given_up};
+use super::signal::Signal;
 use crate::driver::Platform;
 use crate::error::ErrorCode;
-use crate::id::{Endpoint, NodeId, TopicId, TopicName, TopicPartition};
+use crate::id::{NodeId, TopicId, TopicName, TopicPartition};
 use crate::message::{
     ApiKey, CreateTopicsRequest, CreateTopicsResponse, CreatedTopic, ListedOffset, MetadataBroker,
     MetadataRequest, MetadataResponse, MetadataTopic, NewTopic, OffsetSpec, TopicRef,
@@ -60,13 +61,13 @@ impl<P: Platform> Admin<P> {
     )]
     pub fn start(
         platform: P,
-        bootstrap: Vec<Endpoint>,
+        bootstrap: impl Into<Bootstrap>,
         client_id: &str,
         config: ClusterConfig,
         rng: Rng,
     ) -> Self {
         let signal = Rc::new(Signal::default());
-        Admin { cluster: Cluster::start(&platform, bootstrap, client_id, config, &rng, signal) }
+        Admin { cluster: Cluster::start(&platform, bootstrap.into(), client_id, config, &rng, signal) }
     }
 
     /// Creates one topic.
@@ -85,29 +86,28 @@ impl<P: Platform> Admin<P> {
         let mut pending: Pending =
             topics.into_iter().map(|topic| (topic.name.clone(), (topic, None))).collect();
         let mut done = BTreeMap::new();
-        let platform = self.cluster.platform().clone();
         // An attempt that the time limit cuts short may be under way.
         let mut under_way = false;
-        within(platform.clock(), API_TIMEOUT, async {
-            loop {
-                under_way = true;
-                self.create_once(&mut pending, &mut done).await;
-                under_way = false;
-                if pending.is_empty() {
-                    return;
+        let ended = self
+            .cluster
+            .within(API_TIMEOUT, async {
+                loop {
+                    under_way = true;
+                    self.create_once(&mut pending, &mut done).await;
+                    under_way = false;
+                    if pending.is_empty() {
+                        return;
+                    }
+                    self.cluster.refreshed().await;
                 }
-                self.cluster.refreshed().await;
-            }
-        })
-        .await;
-        for (name, (_, doubt)) in pending {
-            let late = ClientError::ApiTimeout(API_TIMEOUT);
-            let outcome = match doubt {
-                Some(doubt) => Outcome::Unknown(doubt),
-                None if under_way => Outcome::Unknown(late),
-                None => Outcome::Failed(late),
-            };
-            done.insert(name, outcome);
+            })
+            .await;
+        if let Err(error) = ended {
+            done.extend(
+                pending
+                    .into_iter()
+                    .map(|(name, (_, doubt))| (name, given_up(error.clone(), doubt, under_way))),
+            );
         }
         done
     }
@@ -179,18 +179,19 @@ impl<P: Platform> Admin<P> {
         let request =
             MetadataRequest { topics, allow_auto_topic_creation: false, ..MetadataRequest::default() };
         let mut last = ClientError::Incomplete(ApiKey::Metadata);
-        let platform = self.cluster.platform().clone();
-        let described = within(platform.clock(), API_TIMEOUT, async {
-            loop {
-                match self.describe_once(request.clone()).await {
-                    Ok(response) => return response,
-                    Err(error) => last = error,
+        let described = self
+            .cluster
+            .within(API_TIMEOUT, async {
+                loop {
+                    match self.describe_once(request.clone()).await {
+                        Ok(response) => return response,
+                        Err(error) => last = error,
+                    }
+                    self.cluster.refreshed().await;
                 }
-                self.cluster.refreshed().await;
-            }
-        })
-        .await;
-        Outcome::of_read(described.ok_or(last))
+            })
+            .await;
+        Outcome::of_read(described.map_err(|_| self.cluster.given_up(last)))
     }
 
     async fn describe_once(&self, request: MetadataRequest) -> Result<MetadataResponse, ClientError> {

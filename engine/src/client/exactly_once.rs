@@ -90,19 +90,22 @@ impl<P: Platform> ExactlyOnce<P> {
     /// `work` gives true.
     ///
     /// # Errors
-    /// Another producer has the `transactional.id`, or its coordinator does not answer.
+    /// Another producer has the `transactional.id`, its coordinator does not answer, a login is refused, or a right is missing.
     pub async fn round<W>(&mut self, max_wait: Duration, work: W) -> Result<Round, BeginError>
     where
         W: AsyncFnOnce(&Transaction<'_, P>, Vec<ConsumedRecord>) -> bool,
     {
         let records = self.poll(max_wait).await?;
-        self.process(records, work).await
+        match self.process(records, work).await? {
+            Round::Aborted(Some(error)) if error.is_denial() => Err(BeginError::Refused(error)),
+            round => Ok(round),
+        }
     }
 
     /// The first half of a round: the next records, as soon as there is one; none after `max_wait`.
     ///
     /// # Errors
-    /// Another producer has the `transactional.id`, or its coordinator does not answer.
+    /// Another producer has the `transactional.id`, its coordinator does not answer, or the consumer is refused.
     pub async fn poll(&mut self, max_wait: Duration) -> Result<Vec<ConsumedRecord>, BeginError> {
         // Whoever had the id before has ended what it began when this ends: its offsets are committed, or never will be.
         self.producer.init_transactions().await?;
@@ -114,6 +117,9 @@ impl<P: Platform> ExactlyOnce<P> {
         }
         let records = self.consumer.poll(max_wait).await;
         if records.is_empty() {
+            if let Some(error) = self.consumer.refusal() {
+                return Err(BeginError::Refused(error));
+            }
             self.pass_markers().await?;
         }
         // Until they are processed.

@@ -25,17 +25,26 @@
 
 use std::cell::RefCell;
 
-use super::{Admin, ClusterConfig, Consumer, ExactlyOnce, Producer};
+use tribunal_security::{ClientSecurity, Security, is_setting};
+
+use super::{Admin, Bootstrap, ClusterConfig, Consumer, ExactlyOnce, Producer, Refusal};
 use crate::config::{ConfigErrors, ConsumerConfig, ProducerConfig, Properties};
 use crate::driver::Platform;
 use crate::id::Endpoint;
 use crate::rng::Rng;
 use crate::variant::Sequencing;
 
+/// A security setting is missing, invalid or not supported. The message has no secret.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct SecurityError(String);
+
 /// Starts clients of one cluster.
 pub struct Kafka<P: Platform> {
     platform: P,
     bootstrap: Vec<Endpoint>,
+    security: ClientSecurity,
+    refusal: Refusal,
     client_id: String,
     sequencing: Sequencing,
     rng: RefCell<Rng>,
@@ -49,6 +58,8 @@ impl<P: Platform> Kafka<P> {
         Kafka {
             platform,
             bootstrap,
+            security: ClientSecurity::default(),
+            refusal: Refusal::default(),
             client_id: "tribunal".to_owned(),
             sequencing: Sequencing::Strict,
             rng: RefCell::new(rng),
@@ -61,6 +72,36 @@ impl<P: Platform> Kafka<P> {
         Kafka { client_id: name.to_owned(), ..self }
     }
 
+    /// TLS and SASL for clients that are started from now on, in Java's or librdkafka's names. Other settings are not used.
+    ///
+    /// # Errors
+    /// There is no security setting, or one that is wrong.
+    pub fn secured(self, settings: &[(&str, &str)]) -> Result<Kafka<P>, SecurityError> {
+        let security = Security::new(settings.iter().copied().filter(|(name, _)| is_setting(name)));
+        match security.map_err(SecurityError)? {
+            none if none == Security::default() => {
+                Err(SecurityError("`security.protocol` is missing".to_owned()))
+            }
+            security => Ok(self.with_security(&security.into())),
+        }
+    }
+
+    /// The same with settings that were read before. A kind of client that has none keeps its own.
+    #[must_use]
+    pub fn with_security(self, security: &ClientSecurity) -> Kafka<P> {
+        let security = ClientSecurity {
+            admin: security.admin.or(&self.security.admin),
+            producer: security.producer.or(&self.security.producer),
+            consumer: security.consumer.or(&self.security.consumer),
+        };
+        Kafka { security, ..self }
+    }
+
+    /// Tells when a broker has refused one of its clients, or one of a fork's.
+    pub fn refusal(&self) -> &Refusal {
+        &self.refusal
+    }
+
     /// How producers that are started from now on treat sequence numbers. A simulation of Kafka's own programs needs Java's way.
     #[doc(hidden)]
     #[must_use]
@@ -71,7 +112,7 @@ impl<P: Platform> Kafka<P> {
     /// Starts an admin client.
     #[must_use]
     pub fn admin(&self) -> Admin<P> {
-        let (platform, bootstrap, rng) = self.next();
+        let (platform, bootstrap, rng) = self.next(&self.security.admin);
         Admin::start(platform, bootstrap, &self.client_id, ClusterConfig::default(), rng)
     }
 
@@ -82,7 +123,7 @@ impl<P: Platform> Kafka<P> {
     pub fn producer(&self, settings: &[(&str, &str)]) -> Result<Producer<P>, ConfigErrors> {
         let config = ProducerConfig::from_properties(&properties(settings))?;
         let config = ProducerConfig { sequencing: self.sequencing, ..config };
-        let (platform, bootstrap, rng) = self.next();
+        let (platform, bootstrap, rng) = self.next(&self.security.producer);
         Ok(Producer::start(platform, bootstrap, &self.client_id, config, rng))
     }
 
@@ -92,7 +133,7 @@ impl<P: Platform> Kafka<P> {
     /// Every setting that does not exist or has a bad value.
     pub fn consumer(&self, settings: &[(&str, &str)]) -> Result<Consumer<P>, ConfigErrors> {
         let config = ConsumerConfig::from_properties(&properties(settings))?;
-        let (platform, bootstrap, rng) = self.next();
+        let (platform, bootstrap, rng) = self.next(&self.security.consumer);
         Ok(Consumer::start(platform, bootstrap, &self.client_id, config, rng))
     }
 
@@ -129,13 +170,24 @@ impl<P: Platform> Kafka<P> {
     /// Another starter of clients for the same cluster, with a stream of randomness of its own.
     #[must_use]
     pub fn fork(&self) -> Kafka<P> {
-        let (platform, bootstrap, rng) = self.next();
-        Kafka::on(platform, bootstrap, rng).client_id(&self.client_id).sequencing(self.sequencing)
+        Kafka {
+            platform: self.platform.clone(),
+            bootstrap: self.bootstrap.clone(),
+            security: self.security.clone(),
+            refusal: self.refusal.child(),
+            client_id: self.client_id.clone(),
+            sequencing: self.sequencing,
+            rng: RefCell::new(Rng::from_seed(self.random())),
+        }
     }
 
-    fn next(&self) -> (P, Vec<Endpoint>, Rng) {
-        let rng = Rng::from_seed(self.rng.borrow_mut().next_u64());
-        (self.platform.clone(), self.bootstrap.clone(), rng)
+    fn next(&self, security: &Security) -> (P, Bootstrap, Rng) {
+        let bootstrap = Bootstrap {
+            servers: self.bootstrap.clone(),
+            security: security.clone(),
+            refusal: self.refusal.child(),
+        };
+        (self.platform.clone(), bootstrap, Rng::from_seed(self.random()))
     }
 }
 
@@ -145,10 +197,13 @@ fn properties(settings: &[(&str, &str)]) -> Properties {
 
 #[cfg(feature = "serve")]
 mod real {
+    use std::fmt::Display;
     use std::path::Path;
 
-    use super::Kafka;
-    use crate::driver::real::{FileDisk, LocalSpawner, RealPlatform, TcpNetwork, seed};
+    use super::{Kafka, SecurityError};
+    use crate::config::properties;
+    use crate::config::text::Text;
+    use crate::driver::real::{FileDisk, FileLimit, LocalSpawner, RealPlatform, TcpNetwork, seed};
     use crate::id::{Endpoint, EndpointError};
     use crate::rng::Rng;
 
@@ -165,6 +220,27 @@ mod real {
             let disk = FileDisk::new(Path::new("."), |_| ());
             let platform = RealPlatform::new(TcpNetwork::default(), disk, LocalSpawner::default());
             Ok(Kafka::on(platform, bootstrap?, Rng::from_seed(seed())))
+        }
+
+        /// [`Kafka::secured`] with the settings of a `client.properties` file.
+        ///
+        /// # Errors
+        /// The file cannot be read, has no security setting, or has one that is wrong.
+        pub fn secured_by(self, file: impl AsRef<Path>) -> Result<Kafka<RealPlatform>, SecurityError> {
+            let file = file.as_ref();
+            let located = |problem: &dyn Display| SecurityError(format!("{}: {problem}", file.display()));
+            let bytes = FileLimit::SETTINGS.read(file).map_err(|error| located(&error))?;
+            let text = Text::decode(&bytes).map_err(|error| located(&error))?;
+            let mut settings = Vec::new();
+            for line in properties::lines(&text.content) {
+                let setting = line
+                    .setting
+                    .map_err(|problem| located(&format_args!("line {}: {problem}", line.number)))?;
+                settings.extend(line.is_setting.then_some(setting));
+            }
+            let settings: Vec<_> =
+                settings.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+            self.secured(&settings).map_err(|error| located(&error))
         }
     }
 

@@ -5,11 +5,10 @@
 //! Plain async code, `!Send`, shared by `Rc`. A client owns its connections and one metadata task; a producer
 //! adds one sender task, a consumer does its work inside `poll`; in a group it adds one task, and one for each commit
 //! that nobody waits for. There is no task per request and none per record. Every operation ends in an [`Outcome`]: done, provably without effect, or unknown.
-//!
-//! What is not here: fetch sessions.
 
 pub mod admin;
 mod backoff;
+mod bootstrap;
 pub mod cluster;
 pub mod connection;
 pub mod consumer;
@@ -20,11 +19,13 @@ mod metrics;
 mod offsets;
 pub mod outcome;
 pub mod producer;
+mod refusal;
 mod signal;
 #[cfg(test)]
 mod test_broker;
 
 pub use admin::{Admin, ClusterDescription};
+pub use bootstrap::Bootstrap;
 pub use cluster::{ClusterConfig, Leader};
 pub use connection::ConnectionError;
 pub use consumer::{
@@ -32,12 +33,14 @@ pub use consumer::{
     SubscribeError,
 };
 pub use exactly_once::{ExactlyOnce, Round};
-pub use kafka::Kafka;
 #[cfg(feature = "serve")]
 pub use kafka::block_on;
+pub use kafka::{Kafka, SecurityError};
 pub use metrics::MetricsReader;
 pub use outcome::{ClientError, Effect, Outcome, effect};
 pub use producer::{BeginError, Headers, Producer, ProducerRecord, RecordMetadata, Transaction};
+pub use refusal::Refusal;
+pub use tribunal_security::{ClientSecurity, Security};
 
 pub use crate::id::TopicPartition;
 pub use crate::message::NewTopic;

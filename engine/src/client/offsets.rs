@@ -6,9 +6,9 @@ use futures_util::future::join_all;
 
 use super::cluster::Cluster;
 use super::outcome::{ClientError, is_stale_metadata};
-use super::signal::within;
 use crate::driver::Platform;
 use crate::epoch::LeaderEpoch;
+use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{
     ApiKey, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListedOffset, OffsetSpec,
@@ -32,18 +32,19 @@ pub(super) async fn list_offsets<P: Platform>(
     for partition in pending.keys() {
         cluster.want(&partition.topic);
     }
-    let platform = cluster.platform().clone();
-    within(platform.clock(), API_TIMEOUT, async {
-        while !pending.is_empty() {
-            ask_once(cluster, &mut pending, &mut listed, read_committed).await;
-            if !pending.is_empty() {
-                cluster.refreshed().await;
+    let ended = cluster
+        .within(API_TIMEOUT, async {
+            while !pending.is_empty() {
+                ask_once(cluster, &mut pending, &mut listed, read_committed).await;
+                if !pending.is_empty() {
+                    cluster.refreshed().await;
+                }
             }
-        }
-    })
-    .await;
-    let late = |partition| (partition, Err(ClientError::ApiTimeout(API_TIMEOUT)));
-    listed.extend(pending.into_keys().map(late));
+        })
+        .await;
+    if let Err(error) = ended {
+        listed.extend(pending.into_keys().map(|partition| (partition, Err(error.clone()))));
+    }
     listed
 }
 
@@ -69,6 +70,12 @@ async fn ask_once<P: Platform>(
     listed: &mut Listed,
     read_committed: bool,
 ) {
+    let denied =
+        pending.extract_if(.., |partition, _| cluster.metadata().topic_error(&partition.topic).is_denial());
+    listed
+        .extend(denied.map(|(partition, _)| {
+            (partition, Err(ClientError::Broker(ErrorCode::TopicAuthorizationFailed)))
+        }));
     let mut leaders: BTreeMap<NodeId, Vec<ListOffsetsPartition>> = BTreeMap::new();
     for (partition, spec) in pending.iter() {
         if let Some(leader) = cluster.metadata().leader(partition) {

@@ -65,6 +65,15 @@ impl<T> Outcome<T> {
     }
 }
 
+/// The outcome of a change that was cut short with `error`, after an attempt in `doubt` or during one.
+pub(super) fn given_up<T>(error: ClientError, doubt: Option<ClientError>, under_way: bool) -> Outcome<T> {
+    match doubt {
+        Some(doubt) if matches!(error, ClientError::ApiTimeout(_)) => Outcome::Unknown(doubt),
+        None if !under_way => Outcome::Failed(error),
+        _ => Outcome::Unknown(error),
+    }
+}
+
 /// Why an operation of a client did not end well.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ClientError {
@@ -102,6 +111,14 @@ pub enum ClientError {
     /// The client was closed.
     #[error("the client is closed")]
     Closed,
+}
+
+impl ClientError {
+    /// Whether the client lacks a right.
+    #[must_use]
+    pub fn is_denial(&self) -> bool {
+        matches!(self, ClientError::Broker(code) if code.is_denial())
+    }
 }
 
 impl From<CallError> for ClientError {

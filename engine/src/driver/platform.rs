@@ -11,6 +11,7 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, Bytes, BytesMut};
 use futures_util::FutureExt as _;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tribunal_security::tls::Connector;
 
 use crate::id::Endpoint;
 use crate::storage::Disk;
@@ -32,6 +33,9 @@ pub trait Network: Clone + 'static {
     /// Whether [`Network::poll_receive`] reads into the buffer that it is given, which so grows to the size of the largest request.
     const FILLS_BUFFERS: bool = true;
 
+    /// Whether it has [`Network::encrypt`]. A simulation does not, because TLS draws on the randomness of the system.
+    const ENCRYPTS: bool = false;
+
     /// Listens on `endpoint`.
     ///
     /// # Errors
@@ -50,7 +54,19 @@ pub trait Network: Clone + 'static {
     /// Refused or unreachable.
     fn connect(&self, endpoint: &Endpoint) -> impl Future<Output = io::Result<Self::Stream>>;
 
-    /// Where a connection that was accepted comes from; none where nobody has an address.
+    /// The same connection after a TLS handshake with `host`. What is sent on it must be flushed.
+    ///
+    /// # Errors
+    /// As for [`Connector::connect`].
+    fn encrypt(
+        _stream: Self::Stream,
+        _tls: &Connector,
+        _host: &str,
+    ) -> impl Future<Output = io::Result<Self::Stream>> {
+        async { Err(io::ErrorKind::Unsupported.into()) }
+    }
+
+    /// The other end of a connection that is not encrypted yet; none where nobody has an address.
     fn address(_stream: &Self::Stream) -> Option<IpAddr> {
         None
     }

@@ -28,7 +28,8 @@ use super::{
     MetadataResponse, OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
     OffsetFetchRequest, OffsetFetchResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     ProduceRequest, ProduceResponse, PushTelemetryRequest, PushTelemetryResponse, RemoveRaftVoterRequest,
-    RemoveRaftVoterResponse, SyncGroupRequest, SyncGroupResponse, TxnOffsetCommitRequest,
+    RemoveRaftVoterResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
+    SaslHandshakeResponse, SyncGroupRequest, SyncGroupResponse, TxnOffsetCommitRequest,
     TxnOffsetCommitResponse, UnregisterBrokerRequest, UnregisterBrokerResponse, UpdateFeaturesRequest,
     UpdateFeaturesResponse, VoteRequest, VoteResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
@@ -171,6 +172,8 @@ apis! {
     SyncGroup = 14, 0..=5, 4, [Broker], SyncGroupRequest => SyncGroupResponse;
     DescribeGroups = 15, 0..=6, 5, [Broker], DescribeGroupsRequest => DescribeGroupsResponse;
     ListGroups = 16, 0..=5, 3, [Broker], ListGroupsRequest => ListGroupsResponse;
+    // After 0, the messages of a login come without a header.
+    SaslHandshake = 17, 1..=1, NEVER, [], SaslHandshakeRequest => SaslHandshakeResponse;
     ApiVersions = 18, 0..=5, 3, [Broker, Controller], ApiVersionsRequest => ApiVersionsResponse;
     // 2 is the lowest of Kafka 4.
     CreateTopics = 19, 2..=7, 5, [Broker, Controller], CreateTopicsRequest => CreateTopicsResponse;
@@ -190,6 +193,7 @@ apis! {
     // 1 is the lowest of Kafka 4.
     AlterReplicaLogDirs = 34, 1..=2, 2, [Broker], AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse;
     DescribeLogDirs = 35, 1..=5, 2, [Broker], DescribeLogDirsRequest => DescribeLogDirsResponse;
+    SaslAuthenticate = 36, 0..=2, 2, [], SaslAuthenticateRequest => SaslAuthenticateResponse;
     CreatePartitions = 37, 0..=3, 2, [Broker, Controller], CreatePartitionsRequest => CreatePartitionsResponse;
     DeleteGroups = 42, 0..=3, 2, [Broker], DeleteGroupsRequest => DeleteGroupsResponse;
     ElectLeaders = 43, 0..=2, 2, [Broker, Controller], ElectLeadersRequest => ElectLeadersResponse;

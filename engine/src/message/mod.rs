@@ -23,6 +23,7 @@ mod producer;
 mod quorum;
 mod quotas;
 mod refusal;
+mod sasl;
 mod topics;
 mod transactions;
 mod voters;
@@ -95,6 +96,9 @@ pub use quotas::{
 };
 pub use refusal::refusal;
 pub(crate) use refusal::{is_of_standby, standby_refusal};
+pub use sasl::{
+    SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
+};
 pub use topics::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreatedPartitions, DeleteRecordsRequest,
     DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, DeletedRecords, DeletedTopic,

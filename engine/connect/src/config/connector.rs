@@ -1,6 +1,6 @@
 //! The settings that the worker reads for every connector, whatever its class.
 
-use tribunal_engine::client::NewTopic;
+use tribunal_engine::client::{ClientSecurity, NewTopic};
 use tribunal_engine::config::{ConfigError, ConsumerConfig, ProducerConfig, Properties, Scope};
 use tribunal_engine::id::TopicName;
 
@@ -34,6 +34,8 @@ pub struct ConnectorConfig {
     pub errors: ErrorHandling,
     /// The worker's producer settings with `producer.override.*`.
     pub producer: Properties,
+    /// The worker's TLS and SASL, with `producer.override.*` and `consumer.override.*`.
+    pub security: ClientSecurity,
 }
 
 impl ConnectorConfig {
@@ -65,6 +67,11 @@ impl ConnectorConfig {
                 logs_records: settings.boolean("errors.log.include.messages", false),
             },
             producer,
+            security: ClientSecurity {
+                admin: worker.security.admin.clone(),
+                producer: settings.security("producer.override.", &worker.security.producer),
+                consumer: settings.security("consumer.override.", &worker.security.consumer),
+            },
         }
     }
 }

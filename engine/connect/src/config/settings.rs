@@ -7,6 +7,7 @@ use std::str::FromStr;
 use tribunal_engine::config::{Properties, Scope, check, nearest, secrets};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::Duration;
+use tribunal_security::{Security, is_setting};
 
 use super::unsupported;
 use crate::Error;
@@ -125,6 +126,20 @@ impl Settings {
             }
         }
         taken
+    }
+
+    /// Takes the settings of TLS and SASL that have this prefix, and returns them without it.
+    pub fn take_security(&mut self, prefix: &str) -> Properties {
+        let taken = self.rest.extract_if(.., |name, _| name.strip_prefix(prefix).is_some_and(is_setting));
+        taken.map(|(name, value)| (name[prefix.len()..].to_owned(), value)).collect()
+    }
+
+    /// Takes them, and adds them to those of `base`.
+    pub(crate) fn security(&mut self, prefix: &str, base: &Security) -> Security {
+        base.with(self.take_security(prefix)).unwrap_or_else(|problem| {
+            self.problem(if prefix.is_empty() { problem } else { format!("among `{prefix}*`: {problem}") });
+            base.clone()
+        })
     }
 
     /// Takes settings that only tune another implementation: names, and prefixes that end with `*`. [`Settings::finish`] lists them.

@@ -41,8 +41,8 @@ fn the_worker_of_kafkas_quickstart_is_read_with_kafkas_defaults() {
 
 #[test]
 fn every_setting_that_is_not_supported_is_refused_by_name_and_no_password_is_shown() {
-    let more = "group.id=a\nssl.protocol=TLS\noffset.flush.intervall.ms=1\noffset.flush.timeout.ms=soon\nproducer.acks=2\n\
-        producer.ssl.key.password=hunter2\nkey.converter=io.confluent.connect.avro.AvroConverter\nexactly.once.source.support=enabled";
+    let more = "group.id=a\nssl.protcol=TLS\noffset.flush.intervall.ms=1\noffset.flush.timeout.ms=soon\nproducer.acks=2\n\
+        admin.override.ssl.key.password=hunter2\nkey.converter=io.confluent.connect.avro.AvroConverter\nexactly.once.source.support=enabled";
     let Err(Error::Config(problems)) = worker(more) else { panic!("accepted") };
     let names = more.lines().map(|line| line.split('=').next().unwrap());
     assert_eq!(problems.len(), names.clone().count(), "{problems:#?}");
@@ -54,6 +54,20 @@ fn every_setting_that_is_not_supported_is_refused_by_name_and_no_password_is_sho
     }
     let all = problems.join("\n");
     assert!(all.contains("did you mean `offset.flush.interval.ms`") && !all.contains("hunter2"), "{all}");
+}
+
+#[test]
+fn a_connectors_clients_add_their_security_to_the_workers() {
+    let login =
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=worker\nsasl.password=hunter2";
+    let worker = worker(&format!("{login}\nproducer.sasl.username=writer")).unwrap();
+    let sink =
+        SinkConfig::new(&worker, &mut settings("name=a\ntopics=in\nconsumer.override.sasl.username=reader"));
+    let of = &sink.connector.security;
+    let logins = [&worker.own_security, &of.admin, &of.producer, &of.consumer]
+        .map(|security| String::from_utf8(security.credentials().unwrap().begin().unwrap().1).unwrap());
+    assert_eq!(logins, ["worker", "worker", "writer", "reader"].map(|user| format!("\0{user}\0hunter2")));
+    assert!(!format!("{worker:?} {sink:?}").contains("hunter2"));
 }
 
 #[test]
@@ -69,7 +83,7 @@ fn a_sink_cannot_commit_early_or_read_its_own_dead_letters() {
 #[test]
 fn debeziums_json_is_read_and_what_is_missing_or_unsupported_is_named() {
     let mut given = settings(
-        r#"{"config": {"database.hostname": "db", "database.port": 5433, "database.password": "hunter2", "database.sslmode": "require",
+        r#"{"config": {"database.hostname": "db", "database.port": 5433, "database.password": "hunter2", "database.sslmode": "required",
             "topic.prefix": "shop", "table.include.list": "public.(", "message.key.columns": "x", "slot.name": "A", "tombstones.on.delete": false}}"#,
     );
     assert!(!CaptureConfig::new(&mut given).tombstones);

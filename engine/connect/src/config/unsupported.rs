@@ -35,9 +35,10 @@ const REASONS: &[(&[&str], &str)] = &[
         &["message.key.columns"],
         "the key is the index of the table's replica identity, or its primary key. Without this setting, keys and partitions can change",
     ),
+    (&["admin.override.*"], "topics are created with the worker's settings, and its `admin.` ones"),
     (
-        &["security.*", "ssl.*", "sasl.*", "database.ssl*"],
-        "connections have neither TLS nor SASL; connect through a tunnel, or within a trusted network",
+        &["security.*", "ssl.*", "sasl.*"],
+        "put it among the worker's settings, or give it the prefix `producer.override.` or `consumer.override.`",
     ),
 ];
 

@@ -1,6 +1,6 @@
 //! The settings of a worker.
 
-use tribunal_engine::client::NewTopic;
+use tribunal_engine::client::{ClientSecurity, NewTopic, Security};
 use tribunal_engine::config::{Properties, Scope};
 use tribunal_engine::time::Duration;
 
@@ -23,6 +23,10 @@ pub enum OffsetStorage {
 pub struct WorkerConfig {
     /// `bootstrap.servers`.
     pub bootstrap_servers: String,
+    /// TLS and SASL for the topic of offsets.
+    pub own_security: Security,
+    /// The same for connectors, with the settings that have the prefix of each client.
+    pub security: ClientSecurity,
     /// `key.converter`.
     pub key_converter: Converter,
     /// `value.converter`.
@@ -92,7 +96,9 @@ impl WorkerConfig {
         settings.take("plugin.discovery");
         settings.only("exactly.once.source.support", &["disabled"], ": sources write at least once");
         settings.only("connector.client.config.override.policy", &["All"], "");
-        settings.only("security.protocol", &["PLAINTEXT"], "");
+        let own_security = settings.security("", &Security::default());
+        let [admin, producer, consumer] =
+            ["admin.", "producer.", "consumer."].map(|prefix| settings.security(prefix, &own_security));
         let mut converter = |name: &str| {
             converter(&mut settings, name).unwrap_or_else(|| {
                 settings.problem(format!(
@@ -109,6 +115,8 @@ impl WorkerConfig {
             defaults.chain(settings.prefixed(prefix, scope)).collect()
         };
         let config = WorkerConfig {
+            own_security,
+            security: ClientSecurity { admin, producer, consumer },
             key_converter,
             value_converter,
             producer: client(&PRODUCER, "producer.", Scope::Producer),

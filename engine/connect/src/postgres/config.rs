@@ -3,6 +3,7 @@
 use regex_lite::Regex;
 use tribunal_engine::id::Endpoint;
 
+use super::tls::Tls;
 use super::types::{Decimals, TypeOptions};
 use crate::{Converter, Settings};
 
@@ -115,6 +116,7 @@ impl Filter {
 /// The settings of [`Postgres`](super::Postgres). It has a password, and therefore no `Debug`.
 pub struct PostgresConfig {
     pub(super) address: Endpoint,
+    pub(super) tls: Tls,
     pub(super) user: String,
     pub(super) password: String,
     pub(super) database: String,
@@ -142,7 +144,6 @@ impl PostgresConfig {
         settings.without_effect(WITHOUT_EFFECT);
         settings.renamed("toasted.value.placeholder", "unavailable.value.placeholder");
         FIXED.iter().for_each(|(name, value)| settings.only(name, &[value], ""));
-        settings.only("database.sslmode", &["disable", "allow", "prefer"], ": connections have no TLS");
         let (host, port) =
             (settings.required("database.hostname"), settings.number("database.port", 5432, 1..=u16::MAX));
         let publishing = [
@@ -154,6 +155,7 @@ impl PostgresConfig {
             [("precise", Decimals::Precise), ("double", Decimals::Double), ("string", Decimals::String)];
         PostgresConfig {
             address: Endpoint::new(&host, port),
+            tls: Tls::new(settings),
             user: settings.required("database.user"),
             password: settings.text("database.password", ""),
             database: settings.required("database.dbname"),

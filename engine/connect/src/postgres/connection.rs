@@ -7,8 +7,10 @@ use bytes::{Buf as _, Bytes, BytesMut};
 use fallible_iterator::FallibleIterator as _;
 use postgres_protocol::message::backend::{DataRowBody, ErrorResponseBody, Header, Message};
 use postgres_protocol::message::frontend;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tribunal_engine::driver::{Clock as _, Network, Platform};
 use tribunal_engine::time::{Duration, Instant, Timestamp};
+use tribunal_security::tls::Connector;
 
 use super::{PostgresConfig, login};
 use crate::Error;
@@ -56,6 +58,7 @@ pub(super) enum Mode {
 pub(super) struct Connection<P: Platform> {
     clock: P::Clock,
     stream: <P::Network as Network>::Stream,
+    tls: Option<Connector>,
     /// `PostgreSQL at HOST:PORT`.
     pub(super) name: String,
     received: BytesMut,
@@ -87,36 +90,105 @@ pub(super) fn values(row: &DataRowBody) -> io::Result<Vec<Option<&[u8]>>> {
     row.ranges().map(|range| Ok(range.and_then(|range| row.buffer().get(range)))).collect()
 }
 
+fn failure(name: &str, tls: Option<&Connector>, error: &io::Error) -> Error {
+    match tls.and_then(|tls| tls.refusal(error)) {
+        Some(cause) => Error::Fatal(format!("cannot connect to {name}: {cause}")),
+        None => Error::Retriable(format!("the connection to {name} was lost: {error}")),
+    }
+}
+
 impl<P: Platform> Connection<P> {
     pub(super) async fn open(
         platform: &P,
         config: &PostgresConfig,
         mode: Mode,
     ) -> Result<Connection<P>, Error> {
+        let (mut attempt, mut refusal) = (0, None);
+        loop {
+            let mut connection = Connection::connect(platform, config).await?;
+            let is_loopback =
+                P::Network::address(&connection.stream).is_some_and(|peer| peer.to_canonical().is_loopback());
+            let attempts = config.tls.attempts(is_loopback);
+            let Some(tls) = attempts.get(attempt) else {
+                return Err(refusal.unwrap_or_else(|| connection.lacks_tls()));
+            };
+            attempt += 1;
+            if let Some(tls) = tls {
+                if !connection.offers_tls().await? {
+                    continue;
+                }
+                let encrypting = P::Network::encrypt(connection.stream, tls, &config.address.host);
+                let encrypted = connection.clock.timeout(TIMEOUT, encrypting).await.flatten();
+                connection.stream =
+                    encrypted.map_err(|error| failure(&connection.name, Some(tls), &error))?;
+                connection.tls = Some((*tls).clone());
+            }
+            match connection.start(config, mode).await {
+                // pg_hba.conf may admit the other kind of connection.
+                Err(error) if connection.error_code == "28000" => refusal = refusal.or(Some(error)),
+                started => return started.map(|()| connection),
+            }
+        }
+    }
+
+    async fn connect(platform: &P, config: &PostgresConfig) -> Result<Connection<P>, Error> {
         let (clock, name) = (platform.clock(), format!("PostgreSQL at {}", config.address));
         let stream = clock.timeout(TIMEOUT, platform.network().connect(&config.address)).await.flatten();
         let stream =
             stream.map_err(|error| Error::Retriable(format!("cannot connect to {name}: {error}")))?;
-        let mut connection = Connection {
+        Ok(Connection {
             clock: clock.clone(),
             stream,
+            tls: None,
             name,
             received: BytesMut::new(),
             unsent: BytesMut::new(),
             is_copying: false,
             error_code: String::new(),
-        };
+        })
+    }
+
+    /// Reads exactly one byte, so that nothing that was sent before the handshake is taken for encrypted (CVE-2021-23222).
+    async fn offers_tls(&mut self) -> Result<bool, Error> {
+        self.send(|buffer| {
+            frontend::ssl_request(buffer);
+            Ok(())
+        })
+        .await?;
+        match self
+            .clock
+            .timeout(TIMEOUT, self.stream.read_u8())
+            .await
+            .flatten()
+            .map_err(|error| self.lost(&error))?
+        {
+            b'S' => Ok(true),
+            b'N' => Ok(false),
+            b'E' => Err(self.lost(&io::Error::other("the server cannot take a connection now"))),
+            _ => Err(self.unreadable("it is not PostgreSQL's protocol")),
+        }
+    }
+
+    fn lacks_tls(&self) -> Error {
+        Error::Fatal(format!(
+            "{} has no TLS, so no login was sent. Set ssl=on there, or database.sslmode=disable to send the password and all \
+             rows unencrypted",
+            self.name
+        ))
+    }
+
+    async fn start(&mut self, config: &PostgresConfig, mode: Mode) -> Result<(), Error> {
         let own = [("user", config.user.as_str()), ("database", config.database.as_str())];
         let parameters = own
             .into_iter()
             .chain(SESSION)
             .chain((mode == Mode::Replication).then_some(("replication", "database")));
-        connection.send(|buffer| frontend::startup_message(parameters, buffer)).await?;
-        clock
-            .timeout(TIMEOUT, login::log_in(&mut connection, config))
+        self.send(|buffer| frontend::startup_message(parameters, buffer)).await?;
+        self.clock
+            .clone()
+            .timeout(TIMEOUT, login::log_in(self, config))
             .await
-            .map_err(|error| connection.lost(&error))??;
-        Ok(connection)
+            .map_err(|error| self.lost(&error))?
     }
 
     pub(super) fn now(&self) -> Instant {
@@ -132,7 +204,7 @@ impl<P: Platform> Connection<P> {
     }
 
     fn lost(&self, error: &io::Error) -> Error {
-        Error::Retriable(format!("the connection to {} was lost: {error}", self.name))
+        failure(&self.name, self.tls.as_ref(), error)
     }
 
     pub(super) fn unreadable(&self, problem: impl std::fmt::Display) -> Error {
@@ -183,7 +255,7 @@ impl<P: Platform> Connection<P> {
                 return Err(self.lost(&io::ErrorKind::WriteZero.into()));
             }
         }
-        Ok(())
+        self.clock.timeout(TIMEOUT, self.stream.flush()).await.flatten().map_err(|error| self.lost(&error))
     }
 
     async fn fill(&mut self) -> Result<(), Error> {

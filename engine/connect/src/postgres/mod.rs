@@ -20,6 +20,7 @@ mod snapshot;
 mod stream;
 mod survey;
 mod text;
+mod tls;
 mod types;
 mod upgrade;
 

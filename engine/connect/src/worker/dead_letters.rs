@@ -29,8 +29,11 @@ impl<P: Platform> DeadLetters<P> {
         shared.ensure_topic(topic).await?;
         let mut settings = config.connector.producer.clone();
         settings.insert("acks".to_owned(), "all".to_owned());
-        let producer =
-            shared.producer(&format!("connector-dlq-producer-{}-0", config.connector.name), &settings)?;
+        let producer = shared.producer(
+            &format!("connector-dlq-producer-{}-0", config.connector.name),
+            &settings,
+            &config.connector.security,
+        )?;
         Ok(DeadLetters { queue: Some((producer, TopicName::new(&topic.name))), skipped: 0 })
     }
 

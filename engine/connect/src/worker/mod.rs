@@ -13,7 +13,7 @@ use std::rc::Rc;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use tribunal_engine::client::{Admin, Consumer, Kafka, Producer};
+use tribunal_engine::client::{Admin, ClientSecurity, Consumer, Kafka, Producer};
 use tribunal_engine::config::Properties;
 use tribunal_engine::driver::{Clock as _, Platform, watch};
 use tribunal_engine::error::ErrorCode;
@@ -32,7 +32,7 @@ const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{}{error}", connector.as_ref().map(|name| format!("connector {name}: ")).unwrap_or_default())]
 pub struct Failed {
-    /// The connector that failed; `None` if the worker could not start.
+    /// The connector that failed; `None` if the worker could not start, or a broker has refused it.
     pub connector: Option<String>,
     /// Why.
     pub error: Error,
@@ -60,7 +60,11 @@ impl<P: Platform> Worker<P> {
     /// A worker without connectors. It uses the cluster of `kafka`, and does nothing before it runs.
     #[must_use]
     pub fn new(kafka: &Kafka<P>, config: WorkerConfig) -> Worker<P> {
-        Worker { kafka: kafka.fork(), config, tasks: Vec::new() }
+        Worker {
+            kafka: kafka.fork().with_security(&config.own_security.clone().into()),
+            config,
+            tasks: Vec::new(),
+        }
     }
 
     /// Adds the built-in connector that `connector.class` names.
@@ -134,9 +138,11 @@ impl<P: Platform> Worker<P> {
     /// outage of the cluster.
     ///
     /// # Errors
-    /// The first connector that fails. The others are stopped in the same way, so a supervisor can restart the worker.
+    /// The first connector that fails, or a refused login. The others are stopped in the same way, so a supervisor can restart the worker.
     pub async fn run_until(self, stop: impl Future<Output = ()>) -> Result<(), Failed> {
         let Worker { kafka, config, tasks } = self;
+        let kafka = kafka
+            .with_security(&ClientSecurity { admin: config.security.admin.clone(), ..Default::default() });
         let (admin, offsets) = (kafka.admin(), OffsetStore::default());
         let shared = Rc::new(Shared { kafka, admin, config, offsets, stopping: watch::Sender::new(false) });
         let run = async {
@@ -161,13 +167,17 @@ impl<P: Platform> Worker<P> {
             }
             result
         };
-        match select(pin!(stop), pin!(run)).await {
-            Either::Left(((), run)) => {
+        let refusal = shared.kafka.refusal();
+        let result = match select(pin!(refusal.unless(stop)), pin!(run)).await {
+            Either::Left((_, run)) => {
                 shared.stopping.send_replace(true);
                 run.await
             }
             Either::Right((result, _)) => result,
-        }
+        };
+        refusal
+            .error()
+            .map_or(result, |error| Err(Failed { connector: None, error: Error::Fatal(error.to_string()) }))
     }
 }
 
@@ -208,13 +218,23 @@ impl<P: Platform> Shared<P> {
         self.clock().sleep(RETRY_BACKOFF).await;
     }
 
-    fn producer(&self, client: &str, settings: &Properties) -> Result<Producer<P>, Error> {
-        let kafka = self.kafka.fork().client_id(client);
+    fn producer(
+        &self,
+        client: &str,
+        settings: &Properties,
+        security: &ClientSecurity,
+    ) -> Result<Producer<P>, Error> {
+        let kafka = self.kafka.fork().with_security(security).client_id(client);
         kafka.producer(&pairs(settings)).map_err(|errors| Error::Config(vec![errors.to_string()]))
     }
 
-    fn consumer(&self, client: &str, settings: &Properties) -> Result<Consumer<P>, Error> {
-        let kafka = self.kafka.fork().client_id(client);
+    fn consumer(
+        &self,
+        client: &str,
+        settings: &Properties,
+        security: &ClientSecurity,
+    ) -> Result<Consumer<P>, Error> {
+        let kafka = self.kafka.fork().with_security(security).client_id(client);
         kafka.consumer(&pairs(settings)).map_err(|errors| Error::Config(vec![errors.to_string()]))
     }
 }

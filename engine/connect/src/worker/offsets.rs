@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
-use tribunal_engine::client::{ClientError, ConsumerEvent, NewTopic, Outcome, Producer, ProducerRecord};
+use tribunal_engine::client::{
+    ClientError, ClientSecurity, ConsumerEvent, NewTopic, Outcome, Producer, ProducerRecord,
+};
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
@@ -62,8 +64,9 @@ async fn check_compaction<P: Platform>(shared: &Shared<P>, topic: &str) -> Resul
     let resource = ConfigResource { kind: ConfigResourceType::Topic, name: topic.to_owned() };
     let query = ConfigQuery { resource, keys: Some(vec![POLICY.to_owned()]) };
     let described = loop {
-        let described =
-            shared.ask(async || shared.admin.describe_configs(vec![query.clone()], false).await).await;
+        let described = shared
+            .ask("describe a topic", async || shared.admin.describe_configs(vec![query.clone()], false).await)
+            .await?;
         // Not every broker knows a new topic yet.
         match described.into_iter().find(|described| !described.error.is_retriable()) {
             Some(described) => break described,
@@ -96,15 +99,16 @@ impl<P: Platform> OffsetStore<P> {
                 };
                 let disk = shared.kafka.platform().disk();
                 self.lock(disk, path).map_err(unusable)?;
-                shared.ask(async || shared.admin.describe_cluster().await).await;
+                shared.ask("describe the cluster", async || shared.admin.describe_cluster().await).await?;
                 let file = disk.file(path);
                 self.read_file(&file).await.map_err(unusable)?;
                 Place::File(file, path.clone(), Semaphore::new(1))
             }
             OffsetStorage::Topic(topic) => {
-                shared.ask(async || shared.admin.describe_cluster().await).await;
+                shared.ask("describe the cluster", async || shared.admin.describe_cluster().await).await?;
                 let settings = PRODUCER.map(|(name, value)| (name.to_owned(), value.to_owned()));
-                let producer = shared.producer("connect-offsets", &settings.into())?;
+                let producer =
+                    shared.producer("connect-offsets", &settings.into(), &ClientSecurity::default())?;
                 self.read_topic(shared, topic, &producer).await?;
                 Place::Topic(producer, TopicName::new(&topic.name))
             }
@@ -183,18 +187,22 @@ impl<P: Platform> OffsetStore<P> {
             })
         };
         shared
-            .ask(async || {
+            .ask(&format!("write to {}", topic.name), async || {
                 all(join_all(partitions.iter().map(barrier)).await.into_iter().map(Outcome::into_result))
             })
-            .await;
+            .await?;
         let settings = [("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")];
-        let consumer = shared
-            .consumer("connect-offsets", &settings.map(|(name, value)| (name.into(), value.into())).into())?;
-        let ends = shared.ask(async || {
+        let consumer = shared.consumer(
+            "connect-offsets",
+            &settings.map(|(name, value)| (name.into(), value.into())).into(),
+            &ClientSecurity::default(),
+        )?;
+        let action = format!("read {}", topic.name);
+        let ends = shared.ask(&action, async || {
             let ends = consumer.end_offsets(partitions.clone()).await.into_iter();
             all(ends.map(|(partition, end)| Ok((partition, end.into_result()?))))
         });
-        let ends = ends.await;
+        let ends = ends.await?;
         consumer.assign(partitions);
         while ends.iter().any(|(partition, end)| {
             end.0 > 0 && consumer.position(partition).is_none_or(|at| at.offset < *end)

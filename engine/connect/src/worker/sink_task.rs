@@ -80,7 +80,11 @@ pub(super) async fn run<P: Platform>(
         DeadLetters::open(&shared, &config).await
     };
     let Some(dead_letters) = shared.unless_stopped(start).await.transpose()? else { return Ok(()) };
-    let consumer = shared.consumer(&format!("connector-consumer-{name}-0"), &config.consumer)?;
+    let consumer = shared.consumer(
+        &format!("connector-consumer-{name}-0"),
+        &config.consumer,
+        &config.connector.security,
+    )?;
     let slot = Rc::new(Cell::new(None));
     consumer
         .subscribe(config.topics.clone(), Listener(Rc::clone(&slot)))
@@ -165,6 +169,11 @@ impl<P: Platform, S: Sink> Task<P, S> {
             ConsumerEvent::GroupFailed { error } => {
                 return Err(Error::Fatal(format!("cannot join its consumer group: {error}")));
             }
+            ConsumerEvent::TopicDenied { topic } => {
+                return Err(Error::Fatal(format!(
+                    "cannot read {topic}: TOPIC_AUTHORIZATION_FAILED. Allow Read on the topic"
+                )));
+            }
             ConsumerEvent::FetchFailed { partition, error } => {
                 check_fetch(partition, *error)?;
             }
@@ -223,11 +232,16 @@ impl<P: Platform, S: Sink> Task<P, S> {
                 tracing::warn!("connector {name}: {problem}; going back to the last commit");
                 self.batch.clear();
                 self.fetched.clear();
-                self.shared.ask(async || consumer.rewind().await).await;
+                self.shared.ask("read its offsets", async || consumer.rewind().await).await?;
             }
             flushed => {
                 flushed?;
                 if let Some(error) = consumer.commit_sync(Some(delivered.clone())).await.error() {
+                    if error.is_denial() {
+                        return Err(Error::Fatal(format!(
+                            "cannot commit its offsets: {error}. Allow Read on its group and its topics"
+                        )));
+                    }
                     tracing::warn!("connector {name}: its offsets are not committed: {error}");
                     self.delivered = delivered;
                 }

@@ -67,7 +67,11 @@ pub(super) async fn run<P: Platform, S: Source>(
     started?;
     tracing::info!("starting connector {name}");
     let mut writer = Writer {
-        producer: shared.producer(&format!("connector-producer-{name}-0"), &config.connector.producer)?,
+        producer: shared.producer(
+            &format!("connector-producer-{name}-0"),
+            &config.connector.producer,
+            &config.connector.security,
+        )?,
         shared: Rc::clone(&shared),
         config,
         topics: BTreeMap::new(),

@@ -19,12 +19,21 @@ const PARTITIONS_AT_ONCE: usize = 2000;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl<P: Platform> Shared<P> {
-    /// Repeats a question until the cluster answers it.
-    pub(super) async fn ask<T>(&self, mut question: impl AsyncFnMut() -> Outcome<T>) -> T {
+    /// Repeats a question until the cluster answers it, unless the worker lacks the right to `action`.
+    pub(super) async fn ask<T>(
+        &self,
+        action: &str,
+        mut question: impl AsyncFnMut() -> Outcome<T>,
+    ) -> Result<T, Error> {
         let mut limit = PATIENCE;
         loop {
             match self.clock().timeout(limit, question()).await {
-                Ok(Outcome::Ok(answer)) => return answer,
+                Ok(Outcome::Ok(answer)) => return Ok(answer),
+                Ok(Outcome::Failed(error) | Outcome::Unknown(error)) if error.is_denial() => {
+                    return Err(Error::Fatal(format!(
+                        "cannot {action}: {error}. Allow it in the cluster's ACLs"
+                    )));
+                }
                 Ok(_) => self.clock().sleep(PATIENCE).await,
                 Err(_) => limit = (limit * 2).min(12 * PATIENCE),
             }
@@ -50,7 +59,16 @@ impl<P: Platform> Shared<P> {
         let (mut found, mut pause, mut has_warned) = (BTreeMap::new(), PAUSES.0, false);
         loop {
             let names: Vec<TopicName> = missing.iter().map(|topic| TopicName::new(&topic.name)).collect();
-            let described = self.ask(async || self.admin.describe_topics(Some(names.clone())).await).await;
+            let described = self
+                .ask("describe topics", async || self.admin.describe_topics(Some(names.clone())).await)
+                .await?;
+            if let Some(name) =
+                described.iter().filter(|topic| topic.error.is_denial()).find_map(|topic| topic.name.as_ref())
+            {
+                return Err(Error::Fatal(format!(
+                    "cannot write to {name}: TOPIC_AUTHORIZATION_FAILED. Allow Write on the topic"
+                )));
+            }
             let existing = described.into_iter().filter(|topic| !topic.partitions.is_empty());
             found.extend(existing.filter_map(|topic| Some((topic.name?, topic.partitions.len()))));
             missing.retain(|topic| !found.contains_key(&TopicName::new(&topic.name)));
@@ -86,6 +104,7 @@ impl<P: Platform> Shared<P> {
                         ErrorCode::InvalidTopicException => {
                             "Kafka refuses a name that differs from another topic's only in `.` and `_`; rename one of them"
                         }
+                        ErrorCode::TopicAuthorizationFailed => "Allow Create on it, or create it yourself",
                         _ => "Create it yourself",
                     };
                     return Err(Error::Fatal(format!("cannot create the topic {name}: {code}. {advice}")));

@@ -3,6 +3,7 @@
 
 mod filter;
 mod flow;
+mod security;
 #[cfg(test)]
 mod tests;
 mod unused;
@@ -13,6 +14,7 @@ pub use filter::Filter;
 pub use flow::FlowConfig;
 use tribunal_connect::config::Providers;
 use tribunal_connect::{Error, Settings};
+use tribunal_engine::client::ClientSecurity;
 use tribunal_engine::config::Properties;
 use tribunal_engine::id::{Endpoint, TopicName};
 
@@ -28,6 +30,8 @@ const PROBLEMS_MAX: usize = 100;
 pub struct MirrorConfig {
     /// The `bootstrap.servers` of each alias.
     pub clusters: BTreeMap<String, Vec<Endpoint>>,
+    /// TLS and SASL for each alias.
+    pub security: BTreeMap<String, ClientSecurity>,
     /// The flows that are enabled, or write heartbeats.
     pub flows: Vec<FlowConfig>,
     /// The settings that were given and have no effect, without their prefixes.
@@ -53,6 +57,7 @@ impl MirrorConfig {
                 Err(_) => settings.invalid(&name, &servers, "expected a list of HOST:PORT"),
             }
         }
+        let security = security::take(&mut settings, &aliases);
         let rest = settings.take_rest();
         let pairs = || {
             aliases
@@ -118,7 +123,7 @@ impl MirrorConfig {
             flow.copied_back = back.map(|back| back.topics.clone());
         }
         flows.retain(|flow| flow.is_enabled || flow.heartbeats.is_some());
-        Ok(MirrorConfig { clusters, flows, without_effect })
+        Ok(MirrorConfig { clusters, security, flows, without_effect })
     }
 }
 

@@ -99,13 +99,26 @@ fn an_alias_with_the_separator_is_refused() {
 }
 
 #[test]
+fn each_cluster_has_its_own_security() {
+    let more = "security.protocol = SASL_PLAINTEXT\nsasl.mechanism = PLAIN\nsasl.password = p\nwest.security.protocol = PLAINTEXT\n\
+        east.sasl.username = mirror\neast.consumer.sasl.username = reader";
+    let security = read(&format!("{TWO}{more}")).unwrap().security;
+    let first =
+        |security: &tribunal_engine::client::Security| Some(security.credentials()?.begin().unwrap().1);
+    assert_eq!(first(&security["east"].admin).unwrap(), b"\0mirror\0p");
+    assert_eq!(first(&security["east"].consumer).unwrap(), b"\0reader\0p");
+    assert_eq!(first(&security["west"].producer), None);
+}
+
+#[test]
 fn mistakes_are_named() {
     for (more, expected) in [
         ("east->west.topic = a", "did you mean `topics`?"),
         ("east->wset.topics = a", "not about two of the `clusters`"),
         ("topics = (", "not a supported regular expression"),
         ("west.exactly.once.source.support = enabled", "at least once"),
-        ("east.sasl.jaas.config = secret", "neither TLS nor SASL"),
+        ("east.sasl.jaas.config = secret", "the cluster east: `security.protocol` is missing"),
+        ("east->west.producer.override.sasl.jaas.config = secret", "security belongs to a cluster"),
         ("emit.checkpoints.interval.seconds = 0", "the shortest interval is 1"),
         ("east->west.enabled = false", "no flow is enabled"),
         ("west.bootstrap.servers = b", "HOST:PORT"),
@@ -115,7 +128,7 @@ fn mistakes_are_named() {
         ("source.cluster.alias = primary", "Rename `east` there"),
         ("errors.tolerance = all", "skips no record"),
         ("topic.filter.class = com.example.Filter", "only DefaultTopicFilter"),
-        ("west.admin.sasl.mechanism = PLAIN", "`admin.sasl.mechanism`"),
+        ("west.admin.sasl.mechanism = PLAIN", "the cluster west: `security.protocol` is missing"),
         ("producer.interceptor.classes = com.example.Encrypt", "interceptor.classes"),
         ("replication.policy.separator =", "IdentityReplicationPolicy"),
     ] {

@@ -63,6 +63,7 @@ pub(super) fn take(settings: &mut Settings) {
     settings.without_effect(OF_MIRRORMAKER);
     settings.only("exactly.once.source.support", &["disabled"], ": records are mirrored at least once");
     settings.only("errors.tolerance", &["none"], ": the mirror skips no record");
+    // A file has none here, because they were taken for its clusters. A scenario's sites have no TLS or SASL.
     settings.only("security.protocol", &["PLAINTEXT"], "");
     for (name, filter) in [("topic", "Topic"), ("group", "Group"), ("config.property", "ConfigProperty")] {
         let (name, class) = (

@@ -182,6 +182,9 @@ impl<P: Platform> MirrorSource<P> {
                     self.reading.entry(partition).and_modify(|reading| reading.last = None);
                 }
                 ConsumerEvent::FetchFailed { partition, error } => self.remind(&partition, error),
+                ConsumerEvent::TopicDenied { topic } => {
+                    self.remind(&TopicPartition::new(topic.as_str(), 0), ErrorCode::TopicAuthorizationFailed);
+                }
                 _ => {}
             }
         }

@@ -11,9 +11,9 @@ use futures_util::future::join_all;
 use super::Admin;
 use crate::client::connection::{CallError, ConnectionError};
 use crate::client::offsets::API_TIMEOUT;
-use crate::client::outcome::{ClientError, Effect, Outcome, effect, is_stale_metadata};
-use crate::client::signal::within;
+use crate::client::outcome::{ClientError, Effect, Outcome, effect, given_up, is_stale_metadata};
 use crate::driver::Platform;
+use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlterConfigsRequest, AlterConfigsResponse,
@@ -118,28 +118,37 @@ impl<P: Platform> Admin<P> {
         for partition in pending.keys() {
             self.cluster.want(&partition.topic);
         }
-        let platform = self.cluster.platform().clone();
         // An attempt that the time limit cuts short may be under way.
         let mut under_way = false;
-        within(platform.clock(), API_TIMEOUT, async {
-            while !pending.is_empty() {
-                under_way = true;
-                self.delete_once(&mut pending, &mut done).await;
-                under_way = false;
-                if !pending.is_empty() {
-                    self.cluster.refreshed().await;
+        let ended = self
+            .cluster
+            .within(API_TIMEOUT, async {
+                while !pending.is_empty() {
+                    under_way = true;
+                    self.delete_once(&mut pending, &mut done).await;
+                    under_way = false;
+                    if !pending.is_empty() {
+                        self.cluster.refreshed().await;
+                    }
                 }
-            }
-        })
-        .await;
-        for (partition, (_, doubt)) in pending {
-            done.insert(partition, given_up(doubt, under_way));
+            })
+            .await;
+        if let Err(error) = ended {
+            done.extend(
+                pending.into_iter().map(|(one, (_, doubt))| (one, given_up(error.clone(), doubt, under_way))),
+            );
         }
         done
     }
 
     /// Asks every leader that is known once, side by side.
     async fn delete_once(&self, pending: &mut Pending, done: &mut BTreeMap<TopicPartition, Outcome<Offset>>) {
+        let denied = pending
+            .extract_if(.., |partition, _| self.cluster.metadata().topic_error(&partition.topic).is_denial());
+        let denial = ClientError::Broker(ErrorCode::TopicAuthorizationFailed);
+        done.extend(
+            denied.map(|(partition, (_, doubt))| (partition, given_up(denial.clone(), doubt, false))),
+        );
         let mut leaders: BTreeMap<NodeId, Vec<RecordsToDelete>> = BTreeMap::new();
         for (partition, (before, _)) in pending.iter() {
             if let Some(leader) = self.cluster.metadata().leader(partition) {
@@ -189,30 +198,31 @@ impl<P: Platform> Admin<P> {
     {
         let request = request.into();
         let mut under_way = false;
-        let platform = self.cluster.platform().clone();
-        let changed = within(platform.clock(), API_TIMEOUT, async {
-            loop {
-                let controller = self.cluster.metadata().controller();
-                if let Some(controller) = controller
-                    && let Ok(connection) = self.cluster.connect(controller).await
-                {
-                    under_way = true;
-                    let answer = connection.request(request.clone(), self.request_timeout()).await;
-                    under_way = false;
-                    match answer {
-                        Ok(response) => return Outcome::Ok(response),
-                        Err(error) if error.sent => return Outcome::Unknown(error.into()),
-                        Err(error @ CallError { why: ConnectionError::Unsupported(_), .. }) => {
-                            return Outcome::Failed(error.into());
+        let changed = self
+            .cluster
+            .within(API_TIMEOUT, async {
+                loop {
+                    let controller = self.cluster.metadata().controller();
+                    if let Some(controller) = controller
+                        && let Ok(connection) = self.cluster.connect(controller).await
+                    {
+                        under_way = true;
+                        let answer = connection.request(request.clone(), self.request_timeout()).await;
+                        under_way = false;
+                        match answer {
+                            Ok(response) => return Outcome::Ok(response),
+                            Err(error) if error.sent => return Outcome::Unknown(error.into()),
+                            Err(error @ CallError { why: ConnectionError::Unsupported(_), .. }) => {
+                                return Outcome::Failed(error.into());
+                            }
+                            Err(_) => {}
                         }
-                        Err(_) => {}
                     }
+                    self.cluster.refreshed().await;
                 }
-                self.cluster.refreshed().await;
-            }
-        })
-        .await;
-        changed.unwrap_or_else(|| given_up(None, under_way))
+            })
+            .await;
+        changed.unwrap_or_else(|error| given_up(error, None, under_way))
     }
 }
 
@@ -238,14 +248,4 @@ fn settle(
     };
     pending.remove(&deleted.partition);
     done.insert(deleted.partition, outcome);
-}
-
-/// The outcome of what was not answered in time.
-fn given_up<T>(doubt: Option<ClientError>, under_way: bool) -> Outcome<T> {
-    let late = ClientError::ApiTimeout(API_TIMEOUT);
-    match doubt {
-        Some(doubt) => Outcome::Unknown(doubt),
-        None if under_way => Outcome::Unknown(late),
-        None => Outcome::Failed(late),
-    }
 }

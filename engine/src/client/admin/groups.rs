@@ -4,7 +4,6 @@ use super::Admin;
 use crate::client::coordinator::Coordinator;
 use crate::client::offsets::API_TIMEOUT;
 use crate::client::outcome::{ClientError, Outcome};
-use crate::client::signal::within;
 use crate::driver::{Clock as _, Platform};
 use crate::error::ErrorCode;
 use crate::message::{
@@ -87,20 +86,22 @@ impl<P: Platform> Admin<P> {
         let (coordinator, platform) =
             (Coordinator::of_group(&self.cluster, group), self.cluster.platform().clone());
         let mut last = ClientError::ApiTimeout(API_TIMEOUT);
-        let answered = within(platform.clock(), API_TIMEOUT, async {
-            loop {
-                match coordinator.ask(request.clone(), self.request_timeout()).await.and_then(&take) {
-                    Err(ClientError::Broker(code)) if !code.is_retriable() => {
-                        return Err(ClientError::Broker(code));
+        let answered = self
+            .cluster
+            .within(API_TIMEOUT, async {
+                loop {
+                    match coordinator.ask(request.clone(), self.request_timeout()).await.and_then(&take) {
+                        Err(ClientError::Broker(code)) if !code.is_retriable() => {
+                            return Err(ClientError::Broker(code));
+                        }
+                        Err(error) => last = error,
+                        Ok(answer) => return Ok(answer),
                     }
-                    Err(error) => last = error,
-                    Ok(answer) => return Ok(answer),
+                    coordinator.forget();
+                    platform.clock().sleep(BACKOFF).await;
                 }
-                coordinator.forget();
-                platform.clock().sleep(BACKOFF).await;
-            }
-        })
-        .await;
-        answered.unwrap_or(Err(last))
+            })
+            .await;
+        answered.unwrap_or_else(|_| Err(self.cluster.given_up(last)))
     }
 }

@@ -9,7 +9,6 @@ use super::Admin;
 use crate::client::connection::{CallError, ConnectionError};
 use crate::client::offsets::API_TIMEOUT;
 use crate::client::outcome::{ClientError, Outcome};
-use crate::client::signal::within;
 use crate::driver::Platform;
 use crate::id::{NodeId, TopicName, TopicPartition};
 use crate::message::{
@@ -147,21 +146,22 @@ impl<P: Platform> Admin<P> {
     {
         let request = request.into();
         let mut last = ClientError::ApiTimeout(API_TIMEOUT);
-        let platform = self.cluster.platform().clone();
-        let answered = within(platform.clock(), API_TIMEOUT, async {
-            loop {
-                match self.ask_once(broker, &request).await {
-                    Ok(response) => return Ok(response),
-                    Err(error @ ClientError::Connection(ConnectionError::Unsupported(_))) => {
-                        return Err(error);
+        let answered = self
+            .cluster
+            .within(API_TIMEOUT, async {
+                loop {
+                    match self.ask_once(broker, &request).await {
+                        Ok(response) => return Ok(response),
+                        Err(error @ ClientError::Connection(ConnectionError::Unsupported(_))) => {
+                            return Err(error);
+                        }
+                        Err(error) => last = error,
                     }
-                    Err(error) => last = error,
+                    self.cluster.refreshed().await;
                 }
-                self.cluster.refreshed().await;
-            }
-        })
-        .await;
-        answered.unwrap_or(Err(last))
+            })
+            .await;
+        answered.unwrap_or_else(|_| Err(self.cluster.given_up(last)))
     }
 
     async fn ask_once<R>(&self, broker: Option<NodeId>, request: &Request) -> Result<R, ClientError>

@@ -8,8 +8,8 @@ use std::rc::Rc;
 
 use super::ClusterConfig;
 use crate::client::backoff::Backoff;
-use crate::client::connection::{Connection, ConnectionError, Status, Timeouts};
-use crate::client::signal::Signal;
+use crate::client::connection::{Client, Connection, ConnectionError, Status, Timeouts};
+use crate::client::outcome::ClientError;
 use crate::driver::Platform;
 use crate::id::{Endpoint, NodeId};
 use crate::rng::Rng;
@@ -59,22 +59,15 @@ impl Link {
 /// All connections of a client.
 pub(super) struct Links<P: Platform> {
     platform: P,
-    client_id: String,
     config: ClusterConfig,
-    client: Rc<Signal>,
+    client: Rc<Client>,
     rng: Rng,
     links: BTreeMap<Peer, Link>,
 }
 
 impl<P: Platform> Links<P> {
-    pub(super) fn new(
-        platform: P,
-        client_id: String,
-        config: ClusterConfig,
-        client: Rc<Signal>,
-        rng: Rng,
-    ) -> Self {
-        Links { platform, client_id, config, client, rng, links: BTreeMap::new() }
+    pub(super) fn new(platform: P, config: ClusterConfig, client: Client, rng: Rng) -> Self {
+        Links { platform, config, client: Rc::new(client), rng, links: BTreeMap::new() }
     }
 
     /// How to reach `peer`, which listens on `endpoint`; opens a connection if there is none. The second part is
@@ -115,6 +108,9 @@ impl<P: Platform> Links<P> {
                 }
             }
         }
+        if let Some(ClientError::Connection(why)) = self.client.refusal.error() {
+            return (Route::Backoff(now.after(self.config.metadata_max_age), why), lost);
+        }
         if now < link.not_before {
             return (Route::Backoff(link.not_before, link.last.clone()), lost);
         }
@@ -126,14 +122,7 @@ impl<P: Platform> Links<P> {
             connect: setup.after(link.setups_failed, &mut self.rng),
             request: self.config.request_timeout,
         };
-        let connection = Connection::open(
-            &self.platform,
-            endpoint.clone(),
-            &self.client_id,
-            timeouts,
-            self.config.transactions,
-            self.client.clone(),
-        );
+        let connection = Connection::open(&self.platform, endpoint.clone(), timeouts, self.client.clone());
         link.connection = Some(connection.clone());
         (Route::Opening(connection), lost)
     }

@@ -21,9 +21,10 @@ pub use metadata::Leader;
 pub(in crate::client) use metadata::Metadata;
 
 use super::backoff::Backoff;
-use super::connection::Connection;
+use super::connection::{Client, Connection};
 use super::outcome::ClientError;
-use super::signal::Signal;
+use super::signal::{Signal, within};
+use super::{Bootstrap, Refusal};
 use crate::config::{ConsumerConfig, ProducerConfig};
 use crate::driver::{Alarm, Clock as _, Platform, Spawner as _};
 use crate::epoch::LeaderEpoch;
@@ -100,6 +101,7 @@ struct State<P: Platform> {
     metadata: Metadata,
     links: Links<P>,
     wanted: BTreeSet<TopicName>,
+    denied: BTreeSet<TopicName>,
     rng: Rng,
     update_requested: bool,
     /// A topic became wanted: the next refresh need not wait for the backoff.
@@ -110,6 +112,7 @@ struct State<P: Platform> {
 struct Shared<P: Platform> {
     platform: P,
     bootstrap: Vec<Endpoint>,
+    refusal: Refusal,
     config: ClusterConfig,
     state: RefCell<State<P>>,
     /// Wakes the metadata task.
@@ -135,18 +138,25 @@ impl<P: Platform> Cluster<P> {
     /// Starts the metadata task. `client` is raised when metadata or a connection changed and when a request ended.
     pub(in crate::client) fn start(
         platform: &P,
-        bootstrap: Vec<Endpoint>,
+        Bootstrap { servers, security, refusal }: Bootstrap,
         client_id: &str,
         config: ClusterConfig,
         rng: &Rng,
         client: Rc<Signal>,
     ) -> Self {
-        let links_rng = rng.fork("reconnect");
-        let links = Links::new(platform.clone(), client_id.to_owned(), config, client.clone(), links_rng);
+        let own = Client {
+            id: client_id.to_owned(),
+            transactions: config.transactions,
+            security,
+            refusal: refusal.clone(),
+            signal: client.clone(),
+        };
+        let links = Links::new(platform.clone(), config, own, rng.fork("reconnect"));
         let state = State {
             metadata: Metadata::default(),
             links,
             wanted: BTreeSet::new(),
+            denied: BTreeSet::new(),
             rng: rng.fork("metadata"),
             update_requested: true,
             topic_added: false,
@@ -154,7 +164,8 @@ impl<P: Platform> Cluster<P> {
         };
         let shared = Rc::new(Shared {
             platform: platform.clone(),
-            bootstrap,
+            bootstrap: servers,
+            refusal,
             config,
             state: RefCell::new(state),
             refresh: Signal::default(),
@@ -194,6 +205,40 @@ impl<P: Platform> Cluster<P> {
     /// The platform.
     pub(in crate::client) fn platform(&self) -> &P {
         &self.shared.platform
+    }
+
+    /// Why the client makes no more connections.
+    pub(in crate::client) fn refusal(&self) -> Option<ClientError> {
+        self.shared.refusal.error()
+    }
+
+    /// What `work` gives.
+    ///
+    /// # Errors
+    /// It takes longer than `limit`, or the client is refused.
+    pub(in crate::client) async fn within<T>(
+        &self,
+        limit: Duration,
+        work: impl Future<Output = T>,
+    ) -> Result<T, ClientError> {
+        within(self.shared.platform.clock(), limit, self.shared.refusal.unless(work))
+            .await
+            .unwrap_or(Err(ClientError::ApiTimeout(limit)))
+    }
+
+    /// The error of a call that [`Cluster::within`] has cut short, and whose last attempt has failed with `last`.
+    pub(in crate::client) fn given_up(&self, last: ClientError) -> ClientError {
+        self.refusal().unwrap_or(last)
+    }
+
+    /// Whether [`Cluster::take_denied`] has any.
+    pub(in crate::client) fn has_denied(&self) -> bool {
+        !self.shared.state.borrow().denied.is_empty()
+    }
+
+    /// The topics that the cluster has refused to describe since the last call.
+    pub(in crate::client) fn take_denied(&self) -> BTreeSet<TopicName> {
+        std::mem::take(&mut self.shared.state.borrow_mut().denied)
     }
 
     /// Includes `topic` in every refresh from now on, and refreshes at once if it is new.
@@ -294,6 +339,9 @@ impl<P: Platform> Cluster<P> {
     /// The client was closed, or the broker chosen could not be reached.
     pub(in crate::client) async fn connect_any(&self) -> Result<Connection, ClientError> {
         loop {
+            if let Some(refusal) = self.refusal() {
+                return Err(refusal);
+            }
             match self.candidate() {
                 Some(Ok(connection)) => {
                     connection.ready().await.map_err(ClientError::Connection)?;
@@ -418,6 +466,8 @@ impl<P: Platform> Cluster<P> {
     fn adopt(&self, response: &MetadataResponse) -> bool {
         let state = &mut *self.shared.state.borrow_mut();
         let changed = state.metadata.adopt(response);
+        let denied = response.topics.iter().filter(|topic| topic.error.is_denial());
+        state.denied.extend(denied.filter_map(|topic| topic.name.clone()));
         // A broker that left the metadata may still answer what it was asked: its connection stays.
         if state.metadata.endpoints().next().is_some() {
             state.links.retain(|peer| !matches!(peer, Peer::Bootstrap(_)));

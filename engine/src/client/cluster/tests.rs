@@ -15,7 +15,7 @@ use crate::time::Duration;
 fn start(cluster: &TestCluster) -> Cluster<TestPlatform> {
     let (platform, rng) = (cluster.platform.clone(), Rng::from_seed(1));
     let (config, client) = (ClusterConfig::default(), Rc::new(Signal::default()));
-    Cluster::start(&platform, cluster.bootstrap(), "test", config, &rng, client)
+    Cluster::start(&platform, cluster.bootstrap().into(), "test", config, &rng, client)
 }
 
 #[test]

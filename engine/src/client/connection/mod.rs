@@ -1,4 +1,4 @@
-//! One connection to one broker: versions are agreed on first, then requests are pipelined.
+//! One connection to one broker: TLS, versions and the login come first, then requests are pipelined.
 //!
 //! Requests are written in the order of the calls and answered in that order; a broker that answers out of order
 //! loses the connection. A request that is not answered in time closes the connection, as Kafka's clients do: what
@@ -8,6 +8,7 @@
 //! One task per connection reads, writes and keeps the time; it decides nothing about retries and never connects
 //! again.
 
+mod opening;
 mod task;
 #[cfg(test)]
 mod tests;
@@ -19,7 +20,9 @@ use std::rc::Rc;
 
 use bytes::BytesMut;
 use tokio::sync::{Notify, oneshot};
+use tribunal_security::Security;
 
+use super::Refusal;
 use super::signal::Signal;
 use crate::driver::{Clock as _, Platform, Spawner as _};
 use crate::id::{CorrelationId, Endpoint, TopicId};
@@ -61,9 +64,38 @@ pub enum ConnectionError {
     /// The broker and this client share no version of the API. The connection stays open.
     #[error("the broker speaks no version of {0:?} that this client speaks")]
     Unsupported(ApiKey),
+    /// A login or a certificate was refused, or the listener has another `security.protocol`. The client makes no more connections.
+    #[error("{0}")]
+    Refused(String),
     /// The client itself closed the connection.
     #[error("connection closed by the client")]
     Closed,
+}
+
+fn io_error(error: &io::Error) -> ConnectionError {
+    match error.kind() {
+        io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset => {
+            ConnectionError::Disconnected
+        }
+        kind => ConnectionError::Io(kind),
+    }
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "the shape map_err wants")]
+fn malformed(problem: impl ToString) -> ConnectionError {
+    ConnectionError::Malformed(problem.to_string())
+}
+
+/// What the connections of one client have in common.
+#[derive(Default)]
+pub(super) struct Client {
+    pub(super) id: String,
+    /// Its newest transaction protocol.
+    pub(super) transactions: TransactionProtocol,
+    pub(super) security: Security,
+    pub(super) refusal: Refusal,
+    /// Wakes it: a status changed or a request ended.
+    pub(super) signal: Rc<Signal>,
 }
 
 /// Why a request was not answered.
@@ -133,14 +165,10 @@ struct State {
 
 /// What the handle and the task share.
 struct Shared {
-    client_id: String,
-    /// The newest transaction protocol of the client.
-    transactions: TransactionProtocol,
+    client: Rc<Client>,
     state: RefCell<State>,
     /// Wakes the task.
     work: Signal,
-    /// Wakes the client: the status changed or a request ended.
-    client: Rc<Signal>,
     /// Wakes who waits for the end of [`Status::Opening`].
     opened: Notify,
 }
@@ -163,15 +191,13 @@ impl Drop for Handle {
 }
 
 impl Connection {
-    /// Starts to connect to `endpoint`. `client` is raised when the status changes and when a request ends.
+    /// Starts to connect to `endpoint`.
     #[cold]
     pub(super) fn open<P: Platform>(
         platform: &P,
         endpoint: Endpoint,
-        client_id: &str,
         timeouts: Timeouts,
-        transactions: TransactionProtocol,
-        client: Rc<Signal>,
+        client: Rc<Client>,
     ) -> Self {
         let state = State {
             status: Status::Opening,
@@ -186,8 +212,6 @@ impl Connection {
             unanswered: VecDeque::new(),
         };
         let shared = Rc::new(Shared {
-            client_id: client_id.to_owned(),
-            transactions,
             state: RefCell::new(state),
             work: Signal::default(),
             client,
@@ -208,7 +232,7 @@ impl Connection {
             .versions
             .as_ref()
             .map_or(0, transaction_version)
-            .min(shared.transactions.version())
+            .min(shared.client.transactions.version())
     }
 
     /// Where the connection stands.
@@ -303,11 +327,12 @@ impl Connection {
         let key = request.key();
         let version =
             client_version(key, state.versions.as_ref()).ok_or(ConnectionError::Unsupported(key))?;
-        let version = version.min(highest_version(&request, state.versions.as_ref(), shared.transactions));
+        let version =
+            version.min(highest_version(&request, state.versions.as_ref(), shared.client.transactions));
         let correlation = state.next_correlation();
         let header = Heading { key, version, correlation };
         let before = state.outgoing.len();
-        encode_own_request(header, Some(&shared.client_id), &mut request, &mut state.outgoing);
+        encode_own_request(header, Some(&shared.client.id), &mut request, &mut state.outgoing);
         state.queued += (state.outgoing.len() - before) as u64;
         let first_deadline = ((self.handle.now)().after(timeout), key);
         let line = if expects_response(&request) { &mut state.answered } else { &mut state.unanswered };
@@ -365,7 +390,7 @@ impl Shared {
             state.status = Status::Open;
         }
         self.opened.notify_waiters();
-        self.client.raise();
+        self.client.signal.raise();
     }
 
     fn is_closed(&self) -> bool {
@@ -392,6 +417,6 @@ impl Shared {
         }
         self.work.raise();
         self.opened.notify_waiters();
-        self.client.raise();
+        self.client.signal.raise();
     }
 }

@@ -1,4 +1,4 @@
-//! The task of a connection: connects, agrees on versions, then moves bytes until it ends.
+//! The task of a connection: opens it, then moves bytes until it ends.
 
 use std::future::poll_fn;
 use std::io;
@@ -8,21 +8,14 @@ use std::task::{Context, Poll};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::FutureExt as _;
-use tokio::io::{AsyncWrite as _, AsyncWriteExt as _};
+use tokio::io::AsyncWrite as _;
 
-use super::{CallError, ConnectionError, Shared, Timeouts};
-use crate::client::signal::within;
-use crate::driver::platform::receive_frame;
+use super::opening::{Opened, Opening};
+use super::{CallError, ConnectionError, Shared, Timeouts, io_error, malformed};
 use crate::driver::{Alarm, Clock, Network, Platform};
-use crate::error::ErrorCode;
-use crate::id::{CorrelationId, Endpoint};
-use crate::message::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, Request};
-use crate::wire::{
-    FRAME_BYTES_MAX, RequestHeader, decode_response, decode_throttled_response, encode_request, split_frame,
-};
-
-/// The version of ApiVersions asked first.
-const API_VERSIONS_FIRST: i16 = 3;
+use crate::id::Endpoint;
+use crate::time::Instant;
+use crate::wire::{FRAME_BYTES_MAX, decode_throttled_response, split_frame};
 
 /// Runs the connection to its end.
 pub(super) async fn run<P: Platform>(
@@ -31,113 +24,83 @@ pub(super) async fn run<P: Platform>(
     shared: Rc<Shared>,
     timeouts: Timeouts,
 ) {
-    let why = {
-        let opening = open(&platform, &endpoint, &shared.client_id, timeouts);
-        let mut opening = pin!(opening.fuse());
-        let mut closed = pin!(until_closed(&shared).fuse());
-        let opened = futures_util::select_biased! {
-            () = closed => return,
-            opened = opening => opened,
-        };
-        match opened {
-            Err(why) => why,
-            Ok((stream, versions)) => {
-                shared.opened(versions);
-                let alarm = Alarm::new(platform.clock().clone());
-                let mut transfer: Transfer<'_, P::Network, _> = Transfer {
-                    stream,
-                    shared: &shared,
-                    alarm,
-                    writing: BytesMut::new(),
-                    reading: BytesMut::new(),
-                };
-                poll_fn(|context| transfer.poll(context)).await
-            }
+    let client = &shared.client;
+    let opening = Opening {
+        platform: &platform,
+        endpoint: &endpoint,
+        client_id: &client.id,
+        security: &client.security,
+        timeouts,
+    };
+    let Some(opened) = unless_closed(&shared, opening.open()).await else { return };
+    let has_opened = opened.is_ok();
+    let (why, has_response) = match opened {
+        Ok(opened) => serve(&opening, &shared, opened).await,
+        Err(why) => (why, false),
+    };
+    let note = |why: &ConnectionError| {
+        if let ConnectionError::Refused(cause) = why {
+            client.refusal.note(cause);
         }
     };
+    note(&why);
     shared.state.borrow_mut().lost_at = Some(platform.clock().now().mono);
     shared.close(&why);
+    if P::Network::ENCRYPTS
+        && why == ConnectionError::Disconnected
+        && !has_response
+        && let Some(why) = Box::pin(opening.diagnose(has_opened)).await
+    {
+        note(&why);
+        client.signal.raise();
+    }
 }
 
-async fn until_closed(shared: &Shared) {
-    poll_fn(|context| {
+/// Returns why the connection is over, and whether it has brought any response.
+async fn serve<P: Platform>(
+    opening: &Opening<'_, P>,
+    shared: &Shared,
+    Opened { stream, versions, next_login }: Opened<P>,
+) -> (ConnectionError, bool) {
+    shared.opened(versions);
+    let mut transfer: Transfer<'_, P::Network, _> = Transfer {
+        stream,
+        shared,
+        alarm: Alarm::new(opening.platform.clock().clone()),
+        writing: BytesMut::new(),
+        reading: BytesMut::new(),
+        is_flushed: true,
+        has_response: false,
+        next_login,
+    };
+    loop {
+        if let Err(why) = poll_fn(|context| transfer.poll(context)).await {
+            return (why, transfer.has_response);
+        }
+        let versions = shared.state.borrow().versions.clone().unwrap_or_default();
+        let login = Box::pin(opening.log_in(&mut transfer.stream, &versions, false));
+        match unless_closed(shared, login).await.unwrap_or(Err(ConnectionError::Closed)) {
+            Ok(next) => transfer.resume(next),
+            Err(why) => return (why, true),
+        }
+    }
+}
+
+/// What `work` gives, unless the client closes the connection first.
+async fn unless_closed<T>(shared: &Shared, work: impl Future<Output = T>) -> Option<T> {
+    let closed = poll_fn(|context| {
         while shared.work.poll(context).is_ready() {
             if shared.is_closed() {
                 return Poll::Ready(());
             }
         }
         Poll::Pending
-    })
-    .await;
-}
-
-type Opened<P> = (<<P as Platform>::Network as Network>::Stream, ApiVersionsResponse);
-
-async fn open<P: Platform>(
-    platform: &P,
-    endpoint: &Endpoint,
-    client_id: &str,
-    timeouts: Timeouts,
-) -> Result<Opened<P>, ConnectionError> {
-    let mut stream = within(platform.clock(), timeouts.connect, platform.network().connect(endpoint))
-        .await
-        .ok_or(ConnectionError::ConnectTimeout)?
-        .map_err(|error| ConnectionError::Connect(error.kind()))?;
-    let versions = within(platform.clock(), timeouts.request, agree::<P::Network>(&mut stream, client_id))
-        .await
-        .ok_or(ConnectionError::ConnectTimeout)??;
-    Ok((stream, versions))
-}
-
-/// Asks for the broker's versions: with version 3, and with version 0 if the broker does not know that (KIP-511).
-async fn agree<N: Network>(
-    stream: &mut N::Stream,
-    client_id: &str,
-) -> Result<ApiVersionsResponse, ConnectionError> {
-    let request = Request::from(ApiVersionsRequest {
-        client_software_name: "tribunal".to_owned(),
-        client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-        ..ApiVersionsRequest::default()
     });
-    let mut reading = BytesMut::new();
-    for version in [API_VERSIONS_FIRST, 0] {
-        // Correlation ids below zero are never given to other requests.
-        let correlation = CorrelationId(-1 - i32::from(version));
-        let key = ApiKey::ApiVersions;
-        let header = RequestHeader { key, version, correlation, client_id: Some(client_id.to_owned()) };
-        let mut out = BytesMut::new();
-        encode_request(&header, &request, &mut out);
-        stream.write_all(&out).await.map_err(io_error)?;
-        stream.flush().await.map_err(io_error)?;
-        let frame = receive_frame::<N>(stream, &mut reading).await.map_err(io_error)?.map_err(malformed)?;
-        let (answered, response) = decode_response(key, version, frame).map_err(malformed)?;
-        if answered != correlation {
-            return Err(ConnectionError::Malformed("it answers another request".to_owned()));
-        }
-        let response =
-            ApiVersionsResponse::try_from(response).map_err(|key| malformed(format!("{key:?}")))?;
-        match response.error {
-            ErrorCode::None => return Ok(response),
-            ErrorCode::UnsupportedVersion => {}
-            error => return Err(malformed(error)),
-        }
+    let (mut work, mut closed) = (pin!(work.fuse()), pin!(closed.fuse()));
+    futures_util::select_biased! {
+        () = closed => None,
+        result = work => Some(result),
     }
-    Err(ConnectionError::Unsupported(ApiKey::ApiVersions))
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "the shape map_err wants")]
-fn io_error(error: io::Error) -> ConnectionError {
-    match error.kind() {
-        io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset => {
-            ConnectionError::Disconnected
-        }
-        kind => ConnectionError::Io(kind),
-    }
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "the shape map_err wants")]
-fn malformed(problem: impl ToString) -> ConnectionError {
-    ConnectionError::Malformed(problem.to_string())
 }
 
 /// An open connection.
@@ -147,28 +110,49 @@ struct Transfer<'a, N: Network, C: Clock> {
     alarm: Alarm<C>,
     writing: BytesMut,
     reading: BytesMut,
+    is_flushed: bool,
+    has_response: bool,
+    /// From then on, new requests wait for a new login.
+    next_login: Option<Instant>,
 }
 
 impl<N: Network, C: Clock> Transfer<'_, N, C> {
-    /// Moves what can be moved. Ends with the reason why the connection is over.
-    fn poll(&mut self, context: &mut Context<'_>) -> Poll<ConnectionError> {
+    /// Moves what can be moved. Ends when it is time to log in again, or with the reason why the connection is over.
+    fn poll(&mut self, context: &mut Context<'_>) -> Poll<Result<(), ConnectionError>> {
         // Only a signal that is not raised remembers whom to wake.
         while self.shared.work.poll(context).is_ready() {}
         loop {
             if self.shared.is_closed() {
-                return Poll::Ready(ConnectionError::Closed);
+                return Poll::Ready(Err(ConnectionError::Closed));
             }
-            let moved = self.write(context).and_then(|()| self.read(context));
-            if let Err(why) = moved {
-                return Poll::Ready(why);
+            let awaits_login = self.next_login.is_some_and(|at| at <= self.alarm.now());
+            self.write(context, awaits_login)?;
+            self.read(context)?;
+            if awaits_login && self.can_log_in() {
+                return Poll::Ready(Ok(()));
             }
             let next = self.shared.state.borrow().next_deadline();
             self.alarm.set(next.map(|(deadline, _)| deadline));
             std::task::ready!(self.alarm.poll(context));
             if let Some(why) = self.overdue() {
-                return Poll::Ready(why);
+                return Poll::Ready(Err(why));
             }
         }
+    }
+
+    /// Whether requests wait for a login, and all earlier ones have ended. A broker accepts a login after the session's end, too.
+    fn can_log_in(&self) -> bool {
+        let state = self.shared.state.borrow();
+        let is_idle = self.writing.is_empty() && self.is_flushed;
+        is_idle
+            && !state.outgoing.is_empty()
+            && state.answered.front().is_none_or(|first| first.end > state.written)
+    }
+
+    /// Goes on after a login. The requests that have waited for it are sent, however short the session is.
+    fn resume(&mut self, next_login: Option<Instant>) {
+        self.next_login = next_login;
+        std::mem::swap(&mut self.writing, &mut self.shared.state.borrow_mut().outgoing);
     }
 
     fn overdue(&self) -> Option<ConnectionError> {
@@ -176,12 +160,11 @@ impl<N: Network, C: Clock> Transfer<'_, N, C> {
         (deadline <= self.alarm.now()).then_some(ConnectionError::RequestTimeout(key))
     }
 
-    fn write(&mut self, context: &mut Context<'_>) -> Result<(), ConnectionError> {
-        let mut flush = false;
+    fn write(&mut self, context: &mut Context<'_>, awaits_login: bool) -> Result<(), ConnectionError> {
         loop {
             if self.writing.is_empty() {
                 let mut state = self.shared.state.borrow_mut();
-                if state.outgoing.is_empty() {
+                if state.outgoing.is_empty() || awaits_login {
                     break;
                 }
                 // The emptied buffer goes back, so that two buffers serve for ever.
@@ -190,15 +173,14 @@ impl<N: Network, C: Clock> Transfer<'_, N, C> {
             match if_ready(N::poll_send(&mut self.stream, context, &mut self.writing))? {
                 Some(0) => return Err(ConnectionError::Disconnected),
                 Some(count) => {
-                    flush = true;
+                    self.is_flushed = false;
                     self.shared.state.borrow_mut().written += count as u64;
                 }
                 None => break,
             }
         }
-        if flush {
-            // A flush that is pending is tried again with the next write; sockets flush at once.
-            if_ready(Pin::new(&mut self.stream).poll_flush(context))?;
+        if !self.is_flushed && if_ready(Pin::new(&mut self.stream).poll_flush(context))?.is_some() {
+            self.is_flushed = true;
             self.complete_unanswered();
         }
         Ok(())
@@ -218,7 +200,7 @@ impl<N: Network, C: Clock> Transfer<'_, N, C> {
             any = true;
         }
         if any {
-            self.shared.client.raise();
+            self.shared.client.signal.raise();
         }
     }
 
@@ -230,6 +212,7 @@ impl<N: Network, C: Clock> Transfer<'_, N, C> {
                 None => return Ok(()),
             }
             while let Some(frame) = split_frame(&mut self.reading, FRAME_BYTES_MAX).map_err(malformed)? {
+                self.has_response = true;
                 self.answer(frame)?;
             }
         }
@@ -257,7 +240,7 @@ impl<N: Network, C: Clock> Transfer<'_, N, C> {
         let reply = answer.map(Some).map_err(|why| CallError { why, sent: true });
         // Nobody may be waiting any more.
         let _ = waiting.reply.send(reply);
-        self.shared.client.raise();
+        self.shared.client.signal.raise();
         result
     }
 }
@@ -266,7 +249,7 @@ impl<N: Network, C: Clock> Transfer<'_, N, C> {
 fn if_ready<T>(polled: Poll<io::Result<T>>) -> Result<Option<T>, ConnectionError> {
     match polled {
         Poll::Ready(Ok(value)) => Ok(Some(value)),
-        Poll::Ready(Err(error)) => Err(io_error(error)),
+        Poll::Ready(Err(error)) => Err(io_error(&error)),
         Poll::Pending => Ok(None),
     }
 }

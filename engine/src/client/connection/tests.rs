@@ -6,7 +6,6 @@ use bytes::BytesMut;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 
 use super::{Connection, ConnectionError, Timeouts};
-use crate::client::signal::Signal;
 use crate::driver::test_platform::TestPlatform;
 use crate::driver::{Clock as _, Network as _, Spawner as _};
 use crate::error::ErrorCode;
@@ -16,7 +15,6 @@ use crate::message::{
     Response,
 };
 use crate::time::Duration;
-use crate::variant::TransactionProtocol;
 use crate::wire::{
     FRAME_BYTES_MAX, RequestHeader, advertised, decode_request, encode_response, split_frame,
     unsupported_api_versions_reply,
@@ -77,14 +75,8 @@ where
             let stream = accepting.accept(&listener).await.expect("accepted");
             peer(Peer { stream, reading: BytesMut::new() }).await;
         });
-        let connection = Connection::open(
-            &inner,
-            endpoint,
-            "test",
-            TIMEOUTS,
-            TransactionProtocol::EpochEach,
-            Rc::new(Signal::default()),
-        );
+        let own = super::Client { id: "test".to_owned(), ..Default::default() };
+        let connection = Connection::open(&inner, endpoint, TIMEOUTS, Rc::new(own));
         client(inner, connection).await
     })
 }

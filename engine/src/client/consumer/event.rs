@@ -1,9 +1,9 @@
 //! What a consumer goes through that its records do not tell.
 
 use super::group::Offsets;
-use crate::client::outcome::Outcome;
+use crate::client::outcome::{ClientError, Outcome};
 use crate::error::ErrorCode;
-use crate::id::TopicPartition;
+use crate::id::{TopicName, TopicPartition};
 use crate::offset::Offset;
 
 /// Something a consumer went through that its records do not tell.
@@ -68,6 +68,16 @@ pub enum ConsumerEvent {
         outcome: Outcome<()>,
         /// True if `enable.auto.commit` did it.
         automatic: bool,
+    },
+    /// The consumer may not describe a topic, so it reads nothing of it.
+    TopicDenied {
+        /// The topic.
+        topic: TopicName,
+    },
+    /// A login or a certificate was refused. The consumer makes no more connections.
+    Refused {
+        /// The cause, and what to do.
+        error: ClientError,
     },
     /// The group refused the member for good. It reads nothing more until a new consumer subscribes.
     GroupFailed {

@@ -107,6 +107,12 @@ struct Needs {
     next: Option<Instant>,
 }
 
+fn note_denial(state: &mut State, partition: &TopicPartition, error: Option<ErrorCode>) {
+    if let Some(error) = error.filter(|error| error.is_denial()) {
+        state.events.push(ConsumerEvent::FetchFailed { partition: partition.clone(), error });
+    }
+}
+
 /// Another one comes first in each turn.
 fn rotate<T>(items: &mut [T], turn: usize) {
     if items.len() > 1 {
@@ -148,6 +154,7 @@ impl<P: Platform> Shared<P> {
                     response.partitions.iter().map(|one| (&one.partition, one)).collect();
                 for Asked { partition, epoch, .. } in asked {
                     let answer = answers.get(&partition).copied();
+                    note_denial(state, &partition, answer.map(|answer| answer.error));
                     self.take_reset(state, now, &partition, epoch, answer);
                 }
             }
@@ -156,6 +163,7 @@ impl<P: Platform> Shared<P> {
                     response.partitions.iter().map(|one| (&one.partition, one)).collect();
                 for Asked { partition, epoch, .. } in asked {
                     let answer = answers.get(&partition).copied();
+                    note_denial(state, &partition, answer.map(|answer| answer.error));
                     self.take_validation(state, now, &partition, epoch, answer);
                 }
             }

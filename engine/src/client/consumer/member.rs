@@ -9,7 +9,6 @@ use super::group::{Attention, Group, GroupMetadata, Offsets, RebalanceListener, 
 use super::{ConsumedRecord, Consumer, Position};
 use crate::client::offsets::API_TIMEOUT;
 use crate::client::outcome::{ClientError, Outcome};
-use crate::client::signal::within;
 use crate::driver::{Alarm, Platform};
 use crate::error::ErrorCode;
 use crate::id::{TopicName, TopicPartition};
@@ -51,8 +50,7 @@ impl<P: Platform> Consumer<P> {
     /// group unless it is a static member.
     pub async fn close(self, limit: Duration) {
         if let Some(group) = &self.group {
-            let platform = self.shared.cluster.platform().clone();
-            within(platform.clock(), limit, self.leave_group(group, true)).await;
+            _ = self.shared.cluster.within(limit, self.leave_group(group, true)).await;
         }
     }
 

@@ -38,14 +38,16 @@ use self::fetcher::InFlight;
 use self::group::Group;
 pub use self::group::{Callback, GroupMetadata, Offsets, RebalanceListener, SubscribeError};
 use self::sessions::Sessions;
+use super::Bootstrap;
 use super::cluster::{Cluster, ClusterConfig};
 use super::offsets::{Listed, list_offsets};
-use super::outcome::Outcome;
+use super::outcome::{ClientError, Outcome};
 use super::signal::Signal;
 use crate::config::ConsumerConfig;
 use crate::driver::{Alarm, Platform};
 use crate::epoch::LeaderEpoch;
-use crate::id::{Endpoint, TopicPartition};
+use crate::error::ErrorCode;
+use crate::id::TopicPartition;
 use crate::message::{ListedOffset, OffsetSpec};
 use crate::metrics::Sensor;
 use crate::offset::Offset;
@@ -121,14 +123,14 @@ impl<P: Platform> Consumer<P> {
     )]
     pub fn start(
         platform: P,
-        bootstrap: Vec<Endpoint>,
+        bootstrap: impl Into<Bootstrap>,
         client_id: &str,
         config: ConsumerConfig,
         rng: Rng,
     ) -> Self {
         let signal = Rc::new(Signal::default());
         let settings = ClusterConfig::from(&config);
-        let cluster = Cluster::start(&platform, bootstrap, client_id, settings, &rng, signal.clone());
+        let cluster = Cluster::start(&platform, bootstrap.into(), client_id, settings, &rng, signal.clone());
         let state = State {
             assignment: Assignment::new(),
             sessions: Sessions::default(),
@@ -201,7 +203,7 @@ impl<P: Platform> Consumer<P> {
     }
 
     /// Up to `max.poll.records` records, as soon as there is one; none after `max_wait`. Callbacks of a listener run
-    /// here, and are waited for.
+    /// here, and are waited for. If the consumer is refused, [`Consumer::refusal`] says so.
     pub async fn poll(&self, max_wait: Duration) -> Vec<ConsumedRecord> {
         match &self.group {
             None => self.shared.poll(max_wait).await,
@@ -209,13 +211,29 @@ impl<P: Platform> Consumer<P> {
         }
     }
 
-    /// What happened since the last call.
+    /// What happened since the last call. [`ConsumerEvent::Refused`] is repeated in every call.
     pub fn take_events(&self) -> Vec<ConsumerEvent> {
         let mut events = std::mem::take(&mut self.shared.state.borrow_mut().events);
+        events.extend(self.shared.cluster.refusal().map(|error| ConsumerEvent::Refused { error }));
+        events.extend(
+            self.shared.cluster.take_denied().into_iter().map(|topic| ConsumerEvent::TopicDenied { topic }),
+        );
         if let Some(group) = &self.group {
             events.extend(group.take_events());
         }
         events
+    }
+
+    /// Why polls return nothing, if that is a refused login, or a missing right whose event has not been taken yet.
+    pub fn refusal(&self) -> Option<ClientError> {
+        let of_fetch = |event: &ConsumerEvent| match event {
+            ConsumerEvent::FetchFailed { error, .. } => error.is_denial().then_some(*error),
+            _ => None,
+        };
+        let denial = (self.shared.cluster.has_denied().then_some(ErrorCode::TopicAuthorizationFailed))
+            .or_else(|| self.shared.state.borrow().events.iter().find_map(of_fetch))
+            .or_else(|| self.group.as_ref()?.failure().filter(|error| error.is_denial()));
+        self.shared.cluster.refusal().or(denial.map(ClientError::Broker))
     }
 
     /// The end of each partition as consumers see it.

@@ -52,7 +52,9 @@ async fn ask<P: Platform>(shared: &Shared<P>) -> Result<Identity, ClientError> {
 fn is_fatal(error: &ClientError) -> bool {
     match error {
         ClientError::Broker(code) => !code.is_retriable(),
-        ClientError::Connection(why) => matches!(why, ConnectionError::Unsupported(_)),
+        ClientError::Connection(why) => {
+            matches!(why, ConnectionError::Unsupported(_) | ConnectionError::Refused(_))
+        }
         _ => true,
     }
 }

@@ -45,13 +45,14 @@ use self::batch::{Batch, Content, Promise};
 use self::ownership::{Open, Ownership};
 use self::partitioner::{RoundRobin, Sticky, murmur2, partition_for_hash};
 pub use self::transaction::{BeginError, Transaction};
+use super::Bootstrap;
 use super::cluster::{Cluster, ClusterConfig};
 use super::outcome::{ClientError, Outcome};
 use super::signal::Signal;
 use crate::config::{Partitioner, ProducerConfig};
 use crate::driver::{Clock as _, Platform, Spawner as _};
 use crate::error::ErrorCode;
-use crate::id::{Endpoint, PartitionIndex, TopicName, TopicPartition};
+use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::offset::Offset;
 use crate::rng::Rng;
 use crate::time::{Duration, Instant, Timestamp};
@@ -202,14 +203,14 @@ impl<P: Platform> Producer<P> {
     )]
     pub fn start(
         platform: P,
-        bootstrap: Vec<Endpoint>,
+        bootstrap: impl Into<Bootstrap>,
         client_id: &str,
         config: ProducerConfig,
         rng: Rng,
     ) -> Self {
         let signal = Rc::new(Signal::default());
         let settings = ClusterConfig { transactions: config.transactions, ..ClusterConfig::from(&config) };
-        let cluster = Cluster::start(&platform, bootstrap, client_id, settings, &rng, signal.clone());
+        let cluster = Cluster::start(&platform, bootstrap.into(), client_id, settings, &rng, signal.clone());
         let state = State {
             accumulator: Accumulator::new(&config),
             sticky: Sticky::new(rng.fork("partitioner")),

@@ -394,7 +394,9 @@ impl<P: Platform> Shared<P> {
     {
         let connection = match coordinator.connect().await {
             Ok(connection) => connection,
-            Err(ClientError::Closed) => return Some(Err(ClientError::Closed)),
+            Err(error @ (ClientError::Closed | ClientError::Connection(ConnectionError::Refused(_)))) => {
+                return Some(Err(self.cluster.given_up(error)));
+            }
             Err(ClientError::Broker(error)) if !error.is_retriable() => {
                 return Some(Err(ClientError::Broker(error)));
             }

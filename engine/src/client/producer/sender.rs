@@ -81,6 +81,9 @@ impl<P: Platform> Sender<'_, P> {
         self.turns = self.turns.wrapping_add(1);
         let state = &mut *self.shared.state.borrow_mut();
         self.take_answers(state, now);
+        if let Some(refusal) = self.shared.cluster.refusal() {
+            state.fatal.get_or_insert(refusal);
+        }
         if state.aborted || state.fatal.is_some() {
             let error = state.fatal.clone().unwrap_or(ClientError::Closed);
             self.abort(state, &error);

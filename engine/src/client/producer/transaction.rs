@@ -21,6 +21,9 @@ pub enum BeginError {
     /// The coordinator has not answered within `max.block.ms`. Another attempt may succeed.
     #[error("the coordinator of the transactional.id does not answer: {0}")]
     Unanswered(ClientError),
+    /// A login was refused, or a right is missing.
+    #[error("{0}")]
+    Refused(ClientError),
 }
 
 /// An open transaction. One that is dropped is aborted before the next one begins.

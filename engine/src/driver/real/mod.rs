@@ -25,6 +25,7 @@ mod links;
 mod network;
 mod process;
 mod sending;
+mod socket;
 
 use std::cell::Cell;
 use std::future::{Future, poll_fn};
@@ -44,6 +45,7 @@ pub use network::{Routes, TcpNetwork, listen};
 pub use process::{
     EventListener, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, ReportListener, Role,
 };
+pub use socket::Socket;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 

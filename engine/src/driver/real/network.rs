@@ -11,9 +11,11 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::rc::Rc;
 
 use tokio::net::{TcpListener, TcpStream};
+use tribunal_security::tls::Connector;
 
 use super::limits::{is_starved, relief};
 use super::sending;
+use super::socket::Socket;
 use crate::driver::platform::Network;
 use crate::id::Endpoint;
 use crate::time::Duration;
@@ -95,33 +97,40 @@ impl TcpNetwork {
 
 impl Network for TcpNetwork {
     type Listener = TcpListener;
-    type Stream = TcpStream;
+    type Stream = Socket;
 
     const GATHERS: bool = true;
+    const ENCRYPTS: bool = true;
 
     async fn bind(&self, endpoint: &Endpoint) -> io::Result<TcpListener> {
         let opened = self.opened.borrow_mut().extract_if(.., |(known, _)| known == endpoint).next();
         TcpListener::from_std(opened.map_or_else(|| listen(endpoint), |(_, listener)| Ok(listener))?)
     }
 
-    fn address(stream: &TcpStream) -> Option<IpAddr> {
+    async fn encrypt(stream: Socket, tls: &Connector, host: &str) -> io::Result<Socket> {
+        Ok(Socket::Encrypted(Box::new(Box::pin(tls.connect(host, stream)).await?)))
+    }
+
+    fn address(stream: &Socket) -> Option<IpAddr> {
+        let Socket::Plain(stream) = stream else { return None };
         // One that is reset already has no address any more, and may have sent something.
         Some(stream.peer_addr().map_or(Ipv4Addr::UNSPECIFIED.into(), |peer| peer.ip()))
     }
 
-    async fn send_parts(stream: &mut TcpStream, parts: Parts) -> io::Result<()> {
+    async fn send_parts(stream: &mut Socket, parts: Parts) -> io::Result<()> {
+        let Socket::Plain(stream) = stream else { return Err(io::ErrorKind::Unsupported.into()) };
         sending::send(stream, parts).await
     }
 
     /// Never fails: a connection that broke before it was accepted is none, and a process without descriptors has
     /// them again when connections close.
-    async fn accept(&self, listener: &TcpListener) -> io::Result<TcpStream> {
+    async fn accept(&self, listener: &TcpListener) -> io::Result<Socket> {
         loop {
             match listener.accept().await {
                 Ok((stream, _)) => {
                     // Answers are written whole: waiting for more only delays them.
                     let _ = stream.set_nodelay(true);
-                    return Ok(stream);
+                    return Ok(Socket::Plain(stream));
                 }
                 Err(error) if is_of_one_connection(&error) => {}
                 Err(error) => {
@@ -136,14 +145,14 @@ impl Network for TcpNetwork {
         }
     }
 
-    async fn connect(&self, endpoint: &Endpoint) -> io::Result<TcpStream> {
+    async fn connect(&self, endpoint: &Endpoint) -> io::Result<Socket> {
         let endpoint = self.routes.get(endpoint).unwrap_or(endpoint);
         let stream = match endpoint.host.parse::<IpAddr>() {
             Ok(address) => TcpStream::connect((address, endpoint.port)).await?,
             Err(_) => TcpStream::connect((&*endpoint.host, endpoint.port)).await?,
         };
         stream.set_nodelay(true)?;
-        Ok(stream)
+        Ok(Socket::Plain(stream))
     }
 }
 

@@ -223,6 +223,7 @@ impl<P: Platform> Instance<P> {
             ConsumerEvent::GroupFailed { error } => {
                 Err(topics::cannot("join the group")(ClientError::Broker(error)))
             }
+            ConsumerEvent::TopicDenied { topic } => Err(topics::denied(&topic)),
             ConsumerEvent::NoOffset { partition, .. } => Err(Error::Config(format!(
                 "the group has no valid offset in {partition}, and auto.offset.reset is none"
             ))),

@@ -187,7 +187,10 @@ impl Application {
         kafka: &Kafka<P>,
         stop: impl Future<Output = ()>,
     ) -> Result<(), Error> {
-        instance::run(self.clone(), kafka.fork(), stop).await
+        let kafka = kafka.fork();
+        let refusal = kafka.refusal().clone();
+        let ended = refusal.unless(instance::run(self.clone(), kafka, stop)).await;
+        ended.map_err(|error| Error::Cluster { action: "go on".to_owned(), error })?
     }
 
     /// Sets the offsets of all sources to their start and deletes the internal topics, so that the next run processes everything

@@ -104,6 +104,7 @@ impl Restoration {
                         "the changelog {partition} has lost records that were restored"
                     ))));
                 }
+                ConsumerEvent::TopicDenied { topic } => return Err(super::topics::denied(&topic).into()),
                 ConsumerEvent::FetchFailed { partition, error } => {
                     application.fetch_failed(partition, error)?;
                 }

@@ -24,6 +24,10 @@ pub(super) struct Topic {
 
 pub(super) type Topics = BTreeMap<TopicName, Topic>;
 
+pub(super) fn denied(topic: &TopicName) -> Error {
+    cannot(format!("read the topic {topic}"))(ClientError::Broker(ErrorCode::TopicAuthorizationFailed))
+}
+
 pub(super) fn cannot(action: impl Into<String>) -> impl FnOnce(ClientError) -> Error {
     |error| Error::Cluster { action: action.into(), error }
 }

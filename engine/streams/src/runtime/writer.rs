@@ -53,19 +53,19 @@ fn for_producer(
 pub(super) fn failure(action: &str, error: ClientError) -> Failure {
     let is_fatal = match &error {
         ClientError::RecordTooLarge { .. } => true,
-        ClientError::Broker(code) => matches!(
-            code,
-            ErrorCode::MessageTooLarge
-                | ErrorCode::RecordListTooLarge
-                | ErrorCode::InvalidRecord
-                | ErrorCode::InvalidTimestamp
-                | ErrorCode::InvalidTransactionTimeout
-                | ErrorCode::FencedInstanceId
-                | ErrorCode::TopicAuthorizationFailed
-                | ErrorCode::GroupAuthorizationFailed
-                | ErrorCode::TransactionalIdAuthorizationFailed
-                | ErrorCode::UnsupportedVersion
-        ),
+        ClientError::Broker(code) => {
+            code.is_denial()
+                || matches!(
+                    code,
+                    ErrorCode::MessageTooLarge
+                        | ErrorCode::RecordListTooLarge
+                        | ErrorCode::InvalidRecord
+                        | ErrorCode::InvalidTimestamp
+                        | ErrorCode::InvalidTransactionTimeout
+                        | ErrorCode::FencedInstanceId
+                        | ErrorCode::UnsupportedVersion
+                )
+        }
         _ => false,
     };
     let error = Error::Cluster { action: action.to_owned(), error };
@@ -78,7 +78,9 @@ pub(super) fn done<T>(action: &str, outcome: Outcome<T>) -> Result<T, Failure> {
 
 fn cannot_begin(error: BeginError) -> Failure {
     match error {
-        BeginError::Lost(error) | BeginError::Unanswered(error) => failure("begin a transaction", error),
+        BeginError::Lost(error) | BeginError::Unanswered(error) | BeginError::Refused(error) => {
+            failure("begin a transaction", error)
+        }
         other => Failure::Fatal(Error::Config(other.to_string())),
     }
 }

@@ -61,6 +61,10 @@ fn of_real_programs() -> impl IntoIterator<Item = Limit> {
             "Size of a file that a config provider of `connect` or `mirror` reads",
             &size(connect::PROVIDED_FILE_BYTES_MAX),
         ),
+        limit(
+            "Size of a file with certificates, a key or a token",
+            &size(tribunal_security::store::FILE_BYTES_MAX),
+        ),
         limit("Size of the offsets file of `connect`", &size(connect::OFFSETS_FILE_BYTES_MAX)),
         limit("Size of a line that the file source reads", &size(connect::LINE_BYTES_MAX)),
         limit(

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use tokio::sync::Semaphore;
 use tribunal_connect::Error;
 use tribunal_connect::config::log_without_effect;
@@ -70,10 +70,14 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if arguments.status {
         let ask = async |flow: &FlowConfig| {
             let [source, target] = clusters(&config, flow);
-            (flow.clone(), tribunal_mirror::status(flow, &source, &target).await)
+            let asking = tribunal_mirror::status(flow, &source, &target);
+            let status = target.refusal().unless(source.refusal().unless(asking)).await.flatten();
+            status.map(|status| (flow.clone(), status)).map_err(|error| format!("{flow}: {error}"))
         };
-        let found = block_on(join_all(config.flows.iter().filter(|flow| flow.is_enabled).map(ask)));
-        return mirror_status::print(&found, arguments.json, streams);
+        return match block_on(try_join_all(config.flows.iter().filter(|flow| flow.is_enabled).map(ask))) {
+            Ok(found) => mirror_status::print(&found, arguments.json, streams),
+            Err(refusal) => writeln!(streams.err, "tribunal: {}", one_line(&refusal)).map(|()| Exit::NotMet),
+        };
     }
     use_small_pages();
     start_log(arguments.log_level, streams.err_style.colour);
@@ -113,5 +117,7 @@ fn configured(arguments: &Arguments) -> Result<MirrorConfig, Error> {
 }
 
 fn clusters(config: &MirrorConfig, flow: &FlowConfig) -> [Kafka<RealPlatform>; 2] {
-    [&flow.source, &flow.target].map(|alias| clients_of(config.clusters[alias].clone()).client_id("mirror"))
+    [&flow.source, &flow.target].map(|alias| {
+        clients_of(config.clusters[alias].clone()).with_security(&config.security[alias]).client_id("mirror")
+    })
 }

@@ -31,6 +31,7 @@ fn the_manual_shows_code_that_is_tested() {
         "examples/client.rs",
         "examples/exactly_once.rs",
         "examples/revenue.rs",
+        "examples/secured.rs",
         "tests/it/programs.rs",
         "../../engine/streams/tests/it/behavior.rs",
     ];

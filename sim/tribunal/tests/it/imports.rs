@@ -11,8 +11,10 @@ const MODELS: &str = "capture-model mirror-model stream-model";
 /// The crates of the workspace that a crate may import, all without `tribunal-`; `None` for any.
 fn allowed(name: &str) -> Option<String> {
     let names = match name {
-        "engine" | "process" | "results" => "",
-        "connect" | "exporter" | "streams" | "runtime" | "serve" | "settings" | "worlds" => "engine",
+        "process" | "results" | "security" => "",
+        "engine" => "security",
+        "connect" => "engine security",
+        "exporter" | "streams" | "runtime" | "serve" | "settings" | "worlds" => "engine",
         "mirror" | "capture-model" => "engine connect",
         "stage" => "engine serve",
         "mirror-model" => "engine mirror",

@@ -14,8 +14,7 @@ use super::{Group, Offsets};
 use crate::client::consumer::{ConsumerEvent, Position};
 use crate::client::coordinator::reply;
 use crate::client::offsets::API_TIMEOUT;
-use crate::client::outcome::{ClientError, Outcome};
-use crate::client::signal::within;
+use crate::client::outcome::{ClientError, Outcome, given_up};
 use crate::driver::{Clock as _, Platform, Spawner as _};
 use crate::error::ErrorCode;
 use crate::id::TopicPartition;
@@ -72,13 +71,10 @@ impl<P: Platform> Group<P> {
                 failures += 1;
             }
         };
-        let ended = within(self.cluster.platform().clock(), limit, work).await;
-        let late = ClientError::ApiTimeout(limit);
-        match (ended, doubt) {
-            (Some(Outcome::Failed(_)), Some(doubt)) | (None, Some(doubt)) => Outcome::Unknown(doubt),
-            (Some(outcome), _) => outcome,
-            (None, None) if under_way => Outcome::Unknown(late),
-            (None, None) => Outcome::Failed(late),
+        match (self.cluster.within(limit, work).await, doubt) {
+            (Ok(Outcome::Failed(_)), Some(doubt)) => Outcome::Unknown(doubt),
+            (Ok(outcome), _) => outcome,
+            (Err(error), doubt) => given_up(error, doubt, under_way),
         }
     }
 
@@ -124,6 +120,7 @@ impl<P: Platform> Group<P> {
         }
         let connection = match self.coordinator.connect().await {
             Ok(connection) => connection,
+            Err(error) if error.is_denial() => return Attempt::Refused(Outcome::Failed(error)),
             Err(error) => return Attempt::Again(error, false),
         };
         let committer = match self.committer(aside.as_ref()) {
@@ -302,24 +299,26 @@ impl<P: Platform> Group<P> {
         limit: Duration,
     ) -> Outcome<Vec<(TopicPartition, Option<Position>)>> {
         let mut last = ClientError::ApiTimeout(limit);
-        let found = within(self.cluster.platform().clock(), limit, async {
-            let mut failures = 0;
-            loop {
-                match self.fetch_committed(partitions.clone()).await {
-                    Ok(found) => return Ok(found),
-                    Err(ClientError::Broker(error))
-                        if !error.is_retriable() && error != ErrorCode::StaleMemberEpoch =>
-                    {
-                        return Err(ClientError::Broker(error));
+        let found = self
+            .cluster
+            .within(limit, async {
+                let mut failures = 0;
+                loop {
+                    match self.fetch_committed(partitions.clone()).await {
+                        Ok(found) => return Ok(found),
+                        Err(ClientError::Broker(error))
+                            if !error.is_retriable() && error != ErrorCode::StaleMemberEpoch =>
+                        {
+                            return Err(ClientError::Broker(error));
+                        }
+                        Err(ClientError::Closed) => return Err(ClientError::Closed),
+                        Err(error) => last = error,
                     }
-                    Err(ClientError::Closed) => return Err(ClientError::Closed),
-                    Err(error) => last = error,
+                    self.cluster.platform().clock().sleep(self.wait_after(failures)).await;
+                    failures += 1;
                 }
-                self.cluster.platform().clock().sleep(self.wait_after(failures)).await;
-                failures += 1;
-            }
-        })
-        .await;
-        Outcome::of_read(found.unwrap_or(Err(last)))
+            })
+            .await;
+        Outcome::of_read(found.unwrap_or_else(|_| Err(self.cluster.given_up(last))))
     }
 }

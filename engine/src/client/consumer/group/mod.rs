@@ -204,6 +204,11 @@ impl<P: Platform> Group<P> {
         std::mem::take(&mut self.events.borrow_mut())
     }
 
+    /// Why the group has refused the member for good.
+    pub(super) fn failure(&self) -> Option<ErrorCode> {
+        self.machine.borrow().failure()
+    }
+
     /// Drops what polls have begun: it holds on to the consumer. The task ends by itself once the cluster is closed.
     pub(super) fn shut(&self) {
         let begun = self.begun.borrow_mut().take();

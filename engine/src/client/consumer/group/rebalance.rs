@@ -13,6 +13,7 @@ use std::task::{Context, Poll};
 use super::membership::Step;
 use super::work::Work;
 use super::{Group, Offsets};
+use crate::client::connection::ConnectionError;
 use crate::client::consumer::assignment::Position;
 use crate::client::consumer::{Consumer, ConsumerEvent, Shared};
 use crate::client::outcome::ClientError;
@@ -216,7 +217,11 @@ impl<P: Platform> Consumer<P> {
                 }
                 match group.fetch_committed(still).await {
                     Ok(found) => shared.start_from(&waiting, found),
-                    Err(ClientError::Closed) => return,
+                    Err(ClientError::Closed | ClientError::Connection(ConnectionError::Refused(_))) => return,
+                    Err(ClientError::Broker(error)) if error.is_denial() => {
+                        group.machine.borrow_mut().fail(error);
+                        return group.client.raise();
+                    }
                     Err(_) => {
                         let wait = group.wait_after(failures);
                         shared.cluster.platform().clock().sleep(wait).await;

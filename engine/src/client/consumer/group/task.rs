@@ -32,7 +32,7 @@ impl<P: Platform> Group<P> {
 
     async fn run(&self) {
         let mut failures = 0_u32;
-        while !self.cluster.is_closed() {
+        while !self.cluster.is_closed() && self.cluster.refusal().is_none() {
             let step = self.machine.borrow().step(self.cluster.now());
             let after = match step {
                 Step::Wait(until) => {
