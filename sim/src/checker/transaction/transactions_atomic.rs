@@ -164,8 +164,10 @@ fn told(one: &Transaction) -> String {
 #[cfg(test)]
 mod tests {
     use crate::evidence::history::SendFailure;
+    use crate::evidence::view::ClusterEventKind;
+    use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::error::ErrorCode;
-    use tribunal_engine::event::Event;
+    use tribunal_engine::event::{BatchId, Event};
     use tribunal_engine::id::ProducerId;
     use tribunal_engine::offset::Offset;
 
@@ -226,6 +228,30 @@ mod tests {
             "it may have been there"
         );
         assert_eq!(judged(failed(), TransactionEnd::Committed, &[0, 1], compacted), "Broken", "it never was");
+    }
+
+    #[test]
+    fn controllers_that_forgot_metadata_after_damage_allow_that_a_commit_is_lost() {
+        let allowed_by = |is_damaged: bool| {
+            let mut run = TransactionSample::new();
+            run.transaction(1, TransactionEnd::Committed);
+            run.committed_are(&[]);
+            let sample = &mut run.sample;
+            let committed = |epoch| Event::MetadataCommitted {
+                batch: BatchId { base: Offset(0), last: Offset(0), epoch: LeaderEpoch(epoch), crc: 0 },
+            };
+            let voter = sample.plan.cluster.controller_ids().next().expect("a controller").0;
+            sample.event(voter, committed(1));
+            if is_damaged {
+                sample.rots(voter, "__cluster_metadata-0/0.log");
+            }
+            sample.process(voter, ClusterEventKind::Started);
+            sample.event(voter, committed(2));
+            let finding = sample.finish(TransactionsAtomic);
+            sample.allows(&TransactionsAtomic, &finding.violations[0]).map(|allowed_by| allowed_by.listed())
+        };
+        assert_eq!(allowed_by(true).as_deref(), Some("disk-corrupt (rare hardware)"));
+        assert_eq!(allowed_by(false), None);
     }
 
     #[test]
