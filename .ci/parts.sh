@@ -224,6 +224,16 @@ part_mirror() {
     engine/mirror/tests/run.sh "$tribunal" --mirrormaker
 }
 
+part_security() {
+    build "$1"
+    if [ "$1" = sample ]; then
+        quietly engine/security/tests/run.sh "$tribunal" target/debug/examples
+        return
+    fi
+    cargo build --release --locked --bin tribunal --example secured
+    engine/security/tests/run.sh "$tribunal" target/release/examples clients database.Local database.Remote
+}
+
 part_try() {
     build "$1"
     if [ "$1" = sample ]; then

@@ -26,6 +26,9 @@ def wait_for(what, condition, seconds=60):
 class Postgres:
     """Connections over TCP need the password; those of the test itself use the local socket."""
 
+    # A command that needs root, and starts the server.
+    wrapper = ()
+
     def __init__(self, *settings):
         self.folder = Path(tempfile.mkdtemp())
         if AS_USER:
@@ -41,12 +44,15 @@ class Postgres:
     def start(self, *settings):
         own = [f"port={self.port}", "listen_addresses=127.0.0.1", f"unix_socket_directories={self.folder}", "wal_level=logical"]
         command = [BIN / "postgres", "-D", self.data, *(f"--{setting}" for setting in [*own, *settings])]
+        user = {} if self.wrapper else AS_USER
+        if self.wrapper:
+            command = [*self.wrapper, "setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", *command]
         self.process = None
 
         def is_ready():
             # It refuses to start while processes of a killed predecessor are still there.
             if self.process is None or self.process.poll() is not None:
-                self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL, cwd="/", **AS_USER)
+                self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL, cwd="/", **user)
             return subprocess.run(self.client("pg_isready", "-q"), check=False).returncode == 0
 
         wait_for("PostgreSQL", is_ready)
