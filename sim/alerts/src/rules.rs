@@ -317,13 +317,29 @@ fn unknown(metric: &str) -> String {
 /// Every target of Prometheus has `up`, so only its matchers tell which are meant: brokers, controllers, all nodes (the empty
 /// text), or something else.
 fn role(matchers: &[String]) -> Option<&'static str> {
-    let text = matchers.concat().to_lowercase();
+    let split = matchers.iter().filter_map(|matcher| matcher.split_once(['"', '\'', '`']));
+    let (excluding, including): (Vec<_>, Vec<_>) = split.partition(|(start, _)| start.contains('!'));
+    let joined = |all: &[(&str, &str)]| {
+        all.iter().map(|(start, value)| format!("{start}{value}")).collect::<String>().to_lowercase()
+    };
+    let (excluded, text) = (joined(&excluding), joined(&including));
+    // Other systems have brokers, too.
+    let is_only_role = |(_, value): &(&str, &str)| {
+        let mut words =
+            value.split(|c: char| !c.is_ascii_alphabetic()).map(|word| word.trim_end_matches('s'));
+        value.contains("broker") && words.all(|word| ["", "broker", "controller"].contains(&word))
+    };
+    let is_excluded = (excluded.contains("kafka") || excluded.contains("broker"))
+        && !NOT_BROKERS.into_iter().any(|other| excluded.contains(other));
+    if is_excluded || !(text.contains("kafka") || including.iter().any(is_only_role)) {
+        return matchers.is_empty().then_some("");
+    }
     let has = |word: &str| text.contains(word);
     match (has("kafka"), has("broker"), has("controller")) {
         _ if NOT_BROKERS.into_iter().any(has) => None,
         (_, true, true) => Some(""),
         (true, false, true) => Some("controller"),
         (true, _, false) | (_, true, false) => Some("broker"),
-        (false, false, _) => matchers.is_empty().then_some(""),
+        (false, false, _) => None,
     }
 }

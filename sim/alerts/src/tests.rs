@@ -80,6 +80,26 @@ fn a_rule_on_other_metrics_or_targets_is_not_evaluated() {
 }
 
 #[test]
+fn up_means_our_brokers_only_if_its_matchers_say_so() {
+    let is_evaluated =
+        |matchers: &&str| rules(&[&format!("alert: A, expr: 'up{{{matchers}}} == 0'")]).usable().count() == 1;
+    let ours = [
+        r#"job="kafka", env!="dev""#,
+        r#"job=~"kafka.*", job!="kafka-exporter""#,
+        r#"role=~"brokers?-[0-9]+""#,
+        "",
+    ];
+    let others = [
+        r#"job!="kafka""#,
+        r#"job!~"kafka.*""#,
+        r#"job="mqtt-broker""#,
+        r#"job="kafka", role!="broker""#,
+        r#"a!="b""#,
+    ];
+    assert_eq!(ours.into_iter().chain(others).filter(is_evaluated).collect::<Vec<_>>(), ours);
+}
+
+#[test]
 fn a_bad_file_is_refused_with_its_line() {
     let problem = |text: &str| Rules::read(&[("r.yml", text)]).unwrap_err().to_string();
     assert!(problem("a: b").starts_with("r.yml:1: no rule found"));

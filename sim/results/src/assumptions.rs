@@ -20,5 +20,7 @@ fn words(assumption: &Assumption) -> String {
         }
         Assumption::Part { kind, name, file } => format!("the {kind} “{name}” of {file}"),
         Assumption::NothingFrom { key, file } => format!("no settings from {key} ({file})"),
+        Assumption::Other { what, file } if file.is_empty() => what.clone(),
+        Assumption::Other { what, file } => format!("{what} ({file})"),
     }
 }

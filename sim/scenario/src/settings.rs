@@ -77,6 +77,8 @@ pub(crate) struct Given {
     pub(crate) declared: Option<Version>,
     /// Whether a file shows that the cluster uses ZooKeeper.
     pub(crate) uses_zookeeper: bool,
+    /// The file that does not tell the library of its client.
+    pub(crate) of_either_library: Option<String>,
     /// The version whose defaults [`Given::complete`] adds.
     pub(crate) version: Version,
 }
@@ -175,6 +177,7 @@ impl Given {
             given.commits_early |= layer.commits_early;
             given.declared = layer.declared.or(given.declared);
             given.uses_zookeeper |= layer.uses_zookeeper;
+            given.of_either_library = layer.of_either_library.or(given.of_either_library);
         }
         given
     }

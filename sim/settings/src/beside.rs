@@ -104,6 +104,7 @@ fn variables_of_compose(source: Source<'_>) -> Vec<String> {
         entries
             .filter(move |entry| counts(scope, &entry.name, &entry.value))
             .filter_map(|entry| entry.assumed)
+            .chain(reading.image_variable)
     };
     [Scope::Broker, Scope::Producer, Scope::Consumer].into_iter().flat_map(of_scope).collect()
 }

@@ -58,7 +58,11 @@ pub fn read(source: Source<'_>, scope: Scope) -> Reading {
     let mut reader = Reader::new(source, scope);
     let text = source.text.trim_start_matches(BYTE_ORDER_MARK);
     match Form::of(source.file, text) {
-        Form::Properties => form::properties::read(&mut reader, source.text),
+        Form::Properties => {
+            form::properties::read(&mut reader, source.text);
+            reader.reading.fits_both_libraries =
+                !source.file.is_empty() && librdkafka::fits_both(&reader.reading);
+        }
         Form::Environment => form::environment::read(&mut reader, text),
         Form::JavaLog => form::java_log::read(&mut reader, text),
         Form::Describe => form::describe::read(&mut reader, text),

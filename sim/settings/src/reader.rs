@@ -7,7 +7,7 @@ use tribunal_engine::config::unbuilt::is_unbuilt;
 
 use crate::detect::{BYTE_ORDER_MARK, content};
 use crate::names::{counts, endings, is_known, relaxed};
-use crate::release::{ROLES, ZOOKEEPER};
+use crate::release::{PROTOCOL, ROLES, ZOOKEEPER};
 use crate::yaml::Problem;
 use crate::{Release, Source, Unsupported, unsupported};
 
@@ -107,6 +107,8 @@ pub enum Assumed {
         /// `env_file`.
         key: String,
     },
+    /// Something else, as the headline says it: `disks that outlast a restart`.
+    Other(String),
 }
 
 /// What a file says about one broker, topic, producer or consumer.
@@ -132,6 +134,10 @@ pub struct Reading {
     pub is_of_librdkafka: bool,
     /// What the file leaves open.
     pub assumptions: Vec<Assumption>,
+    /// Whether it could be a file of the Java client as well as of librdkafka.
+    pub fits_both_libraries: bool,
+    /// The variable whose default the image has.
+    pub(crate) image_variable: Option<String>,
     /// Whether Compose fills in the placeholders.
     pub(crate) is_of_compose: bool,
     /// The release of the broker, or of the Java client, if the file declares it.
@@ -210,6 +216,10 @@ impl<'a> Reader<'a> {
         self.reading
             .assumptions
             .push(Assumption { assumed: Assumed::NothingFrom { key: key.to_owned() }, line });
+    }
+
+    pub(crate) fn assume(&mut self, line: usize, what: String) {
+        self.reading.assumptions.push(Assumption { assumed: Assumed::Other(what), line });
     }
 
     pub(crate) fn file(&self) -> &'a str {
@@ -348,8 +358,18 @@ impl<'a> Reader<'a> {
                 .rfind(|entry| entry.name == name)
                 .filter(|it| !it.value.trim().is_empty())
         };
-        if scope == Scope::Broker && set(ROLES).is_none() {
-            self.reading.zookeeper = self.reading.zookeeper.or(set(ZOOKEEPER).map(|entry| entry.line));
+        if scope == Scope::Broker {
+            let protocol = set(PROTOCOL).and_then(|entry| Release::of_version(&entry.value, entry.line));
+            if set(ROLES).is_none() {
+                self.reading.zookeeper = self.reading.zookeeper.or(set(ZOOKEEPER).map(|entry| entry.line));
+            }
+            // KRaft nodes ignore it, so for them it only hints at a release that nothing else gives.
+            let release = self.reading.release;
+            self.reading.release = if self.reading.zookeeper.is_some() {
+                Release::held_back(release, protocol)
+            } else {
+                release.or(protocol)
+            };
         }
         let kind = self.program.map_or_else(|| scope.to_string(), str::to_owned);
         let first = content(self.source.text.trim_start_matches(BYTE_ORDER_MARK))

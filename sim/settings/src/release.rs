@@ -15,6 +15,8 @@ const OF_CONFLUENT: [&str; 4] = [
 /// The setting of a broker that uses ZooKeeper, and the one that makes it a KRaft node even so, as during a migration.
 pub(crate) const ZOOKEEPER: &str = "zookeeper.connect";
 pub(crate) const ROLES: &str = "process.roles";
+/// What kept an upgraded cluster with ZooKeeper on the protocol of an older release.
+pub(crate) const PROTOCOL: &str = "inter.broker.protocol.version";
 
 /// A release of Apache Kafka. It can be older or newer than any that is simulated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,11 +46,19 @@ impl Release {
             Release::of_version(tag, line)
         } else if OF_CONFLUENT.into_iter().any(is) {
             Release::of_confluent(tag, line)
+        } else if is("wurstmeister/kafka") {
+            // Scala's version comes first.
+            Release::of_version(tag.rsplit('-').next()?, line)
         } else if is("strimzi/kafka") {
             Release::of_version(tag.split_once("-kafka-")?.1, line)
         } else {
             None
         }
+    }
+
+    /// The release whose protocols a cluster has, if its brokers are of `release` and its features of `features`.
+    pub(crate) fn held_back(release: Option<Release>, features: Option<Release>) -> Option<Release> {
+        release.into_iter().chain(features).min_by_key(|one| one.version.line)
     }
 
     /// Of a version of Confluent Platform.

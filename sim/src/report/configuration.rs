@@ -108,6 +108,7 @@ pub(super) fn assumptions<'p>(scenario: &Scenario, plans: impl Iterator<Item = &
             plan::Assumption::Part { kind, name, file } => {
                 Assumption::Part { kind, name, file: or_scenario(file) }
             }
+            plan::Assumption::Other { what, file } => Assumption::Other { what, file },
             plan::Assumption::NothingFrom { key, file } => {
                 Assumption::NothingFrom { key, file: or_scenario(file) }
             }

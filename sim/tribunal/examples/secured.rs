@@ -13,15 +13,16 @@ async fn count(servers: &str, settings: &str, topic: &str) -> Result<usize, Box<
 
     let consumer = kafka.consumer(&[("group.id", topic), ("auto.offset.reset", "earliest")])?;
     consumer.subscribe([topic], ())?;
-    loop {
+    let read = loop {
         let records = consumer.poll(Duration::from_secs(1)).await;
         if let Some(error) = consumer.refusal() {
-            return Err(error.into());
+            break Err(error);
         } else if !records.is_empty() {
-            consumer.commit_sync(None).await.into_result()?;
-            return Ok(records.len());
+            break consumer.commit_sync(None).await.into_result().map(|()| records.len());
         }
-    }
+    };
+    consumer.close(Duration::from_secs(5)).await;
+    Ok(read?)
 }
 
 fn main() -> Result<(), String> {

@@ -36,4 +36,11 @@ pub enum Assumption {
         /// The file.
         file: String,
     },
+    /// Something else.
+    Other {
+        /// As the headline says it: `the Java client`.
+        what: String,
+        /// The file that leaves it open; it can be empty.
+        file: String,
+    },
 }

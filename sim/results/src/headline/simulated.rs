@@ -19,7 +19,7 @@ pub(super) fn sentence(all: &[Simulated]) -> Option<String> {
     let version = |one: &Simulated| match (&one.declared, one.zookeeper) {
         (Some(declared), false) if *declared != one.kafka => format!("{} in place of {declared}", one.kafka),
         (Some(declared), true) => format!("{} with KRaft in place of {declared} with ZooKeeper", one.kafka),
-        (None, true) => format!("{} with KRaft in place of ZooKeeper", one.kafka),
+        (None, true) => format!("{} (assumed) with KRaft in place of ZooKeeper", one.kafka),
         (None, false) => format!("{} (assumed)", one.kafka),
         (Some(_), false) => one.kafka.clone(),
     };

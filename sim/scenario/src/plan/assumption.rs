@@ -35,6 +35,13 @@ pub enum Assumption {
         /// The file; empty for a text in the scenario.
         file: String,
     },
+    /// Something else.
+    Other {
+        /// As the headline says it: `the Java client`.
+        what: String,
+        /// The file that leaves it open; it can be empty.
+        file: String,
+    },
 }
 
 impl Assumption {

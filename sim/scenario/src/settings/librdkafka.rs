@@ -7,6 +7,7 @@ use tribunal_settings::librdkafka::{marker, translate};
 use super::{Given, Layer, Written};
 use crate::codes;
 use crate::diagnostic::{Sink, Span, TextProblem};
+use crate::plan::Assumption;
 use crate::tree::{Entry, Kind, Node};
 
 impl Given {
@@ -56,6 +57,13 @@ impl Given {
                 node.span,
                 problem.help("write client = \"librdkafka\", or use the names of the Java client"),
             );
+        }
+    }
+
+    /// Notes that the client is taken for Java's, if nothing tells its library.
+    pub(crate) fn assume_java(&self, sink: &mut Sink<'_>) {
+        if let Some(file) = self.of_either_library.clone().filter(|_| self.librdkafka.is_none()) {
+            sink.assumptions.push(Assumption::Other { what: "the Java client".to_owned(), file });
         }
     }
 

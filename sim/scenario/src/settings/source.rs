@@ -31,6 +31,8 @@ pub(super) struct Layer {
     pub(super) declared: Option<Version>,
     pub(super) uses_zookeeper: bool,
     pub(super) is_of_librdkafka: bool,
+    /// Its file, if that does not tell the library.
+    pub(super) of_either_library: Option<String>,
 }
 
 /// Finds the settings that a text has for a table.
@@ -120,6 +122,7 @@ fn read(
         replicas,
         commits_early,
         is_of_librdkafka,
+        fits_both_libraries,
         assumptions,
         release,
         zookeeper,
@@ -130,6 +133,7 @@ fn read(
         match it.assumed {
             Assumed::Part { kind, name } => Assumption::Part { kind, name: shorten(&name), file },
             Assumed::NothingFrom { key } => Assumption::NothingFrom { key: shorten(&key), file },
+            Assumed::Other(what) => Assumption::Other { what, file },
         }
     }));
     let lines = lines(source.text);
@@ -164,6 +168,7 @@ fn read(
         declared: release.map(|release| release.version),
         uses_zookeeper: zookeeper.is_some(),
         is_of_librdkafka,
+        of_either_library: fits_both_libraries.then(|| source.file.to_owned()),
     }
 }
 

@@ -209,7 +209,9 @@ fn slot_limit(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Option<SlotL
         return None;
     };
     if bytes < SlotLimit::SEGMENT_BYTES {
-        let message = format!("PostgreSQL keeps whole segments of 16MB, so it treats {written} like 0");
+        let message = format!(
+            "PostgreSQL keeps whole segments of 16MB, so with {written} it keeps only the current one"
+        );
         let problem = TextProblem::new(codes::NOT_SIMULATED, 0..0, message).label("less than a segment");
         let help = "the run takes the size as it is; a real slot can be lost sooner, whenever the log passes into a new segment";
         sink.push(node.span, problem.help(help));

@@ -4,7 +4,7 @@ use tribunal_settings::Version;
 
 use crate::codes;
 use crate::diagnostic::{Sink, TextProblem};
-use crate::plan::{Kafka, Library};
+use crate::plan::{Assumption, Kafka, Library};
 use crate::read::Section;
 use crate::schema::{Key, Type};
 use crate::settings::Given;
@@ -68,7 +68,14 @@ pub(super) fn of_client(
             given.refuse_librdkafka(sink, node);
             version
         }
-        None => given.declared.map_or(usual, Version::nearest),
+        None => {
+            given.assume_java(sink);
+            if let Some(declared) = given.declared.filter(|declared| declared.nearest() != *declared) {
+                let what = format!("java {} in place of {declared}", declared.nearest());
+                sink.assumptions.push(Assumption::Other { what, file: String::new() });
+            }
+            given.declared.map_or(usual, Version::nearest)
+        }
     };
     given.version
 }

@@ -7,6 +7,7 @@ use tribunal_engine::config::Scope;
 use super::Layout;
 use super::environment::{broker_setting, read_variables, variables};
 use crate::names::{counts, endings, is_known, relaxed};
+use crate::placeholder::Placeholders;
 use crate::reader::Reader;
 use crate::yaml::Node;
 use crate::{Entry, Release};
@@ -107,7 +108,12 @@ pub(super) fn read(reader: &mut Reader<'_>, services: &Node) {
     let image = service.node.entry("image", "image");
     read_variables(reader, &service.variables, image.as_ref().map(|image| image.value.as_str()));
     if let Some(image) = image.filter(|_| scope == Scope::Broker) {
+        let image = Placeholders::of_shell().resolved(&image);
         reader.reading.release = Release::of_image(&image.value, image.line);
+        if let Some(variable) = image.assumed.filter(|_| reader.reading.release.is_some()) {
+            reader.assume(image.line, format!("the image with the default of ${{{variable}}}"));
+            reader.reading.image_variable = Some(variable);
+        }
     }
     let has_settings = |volume: &&Node| {
         volume.text().is_some_and(|path| path.contains(".properties") || path.contains("/mnt/shared/config"))
@@ -116,6 +122,8 @@ pub(super) fn read(reader: &mut Reader<'_>, services: &Node) {
     for (key, node) in [
         ("env_file", service.node.get("env_file")),
         ("extends", service.node.get("extends")),
+        ("command", service.node.get("command")),
+        ("entrypoint", service.node.get("entrypoint")),
         ("volumes", mounted),
     ] {
         if let Some(node) = node {

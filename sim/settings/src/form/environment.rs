@@ -14,6 +14,16 @@ use crate::{Entry, RemarkKind};
 const PREFIX: &str = "KAFKA_";
 const OF_BITNAMI: &str = "KAFKA_CFG_";
 
+/// Variables with system properties or whole documents, which win over other variables. They often have passwords, so none is read.
+const OVERRIDING: &[&str] = &[
+    "JAVA_OPTS",
+    "JAVA_OPTS_APPEND",
+    "JAVA_TOOL_OPTIONS",
+    "JDK_JAVA_OPTIONS",
+    "SPRING_APPLICATION_JSON",
+    "_JAVA_OPTIONS",
+];
+
 /// Settings that count and that Bitnami's image also accepts without `CFG_`.
 const BITNAMI_ALIASES: &[&str] = &[
     "default.replication.factor",
@@ -93,6 +103,14 @@ pub(super) fn broker_setting(variable: &str) -> Option<String> {
 
 /// Reads the variables of a broker that runs in `image`, or of an application.
 pub(super) fn read_variables(reader: &mut Reader<'_>, variables: &[Entry], image: Option<&str>) {
+    let overriding = if is_client(reader.scope) { OVERRIDING } else { &[] };
+    for entry in variables.iter().filter(|entry| overriding.contains(&entry.name.as_str())) {
+        reader.not_read(
+            entry.line,
+            &entry.name,
+            "it can override any setting; the log of the running service has them all",
+        );
+    }
     let variables = variables.iter().map(|entry| Placeholders::of_shell().resolved(entry));
     if is_client(reader.scope) {
         let properties = variables.map(|entry| entry.renamed(&entry.name.to_lowercase().replace('_', ".")));

@@ -1,5 +1,7 @@
 //! The blocks that Kafka's Java programs log when they start: `ProducerConfig values:`, followed by `name = value`.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::config::secrets::HIDDEN;
 use tribunal_engine::config::{Scope, key};
 
@@ -22,6 +24,12 @@ struct Block {
     header: Option<(Scope, &'static str)>,
     line: usize,
     entries: Vec<Entry>,
+}
+
+impl Block {
+    fn settings(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.entries.iter().map(|entry| (entry.name.as_str(), entry.value.as_str()))
+    }
 }
 
 pub(crate) fn is_form(text: &str) -> bool {
@@ -79,6 +87,9 @@ pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
         let id = block.entries.iter().find(|entry| entry.name == "client.id" && !entry.value.is_empty());
         id.map_or_else(|| format!("line-{}", block.line), |entry| entry.value.clone())
     };
+    // A client that has started again has its last settings.
+    let lasts: BTreeMap<String, usize> = blocks.iter().map(|block| (name(block), block.line)).collect();
+    let earlier: Vec<Block> = blocks.extract_if(.., |block| lasts[&name(block)] != block.line).collect();
     let names: Vec<(String, usize)> = blocks.iter().map(|block| (name(block), block.line)).collect();
     let names: Vec<(&str, usize)> = names.iter().map(|(name, line)| (name.as_str(), *line)).collect();
     let Some(chosen) = reader.choose(&scope.to_string(), &names) else {
@@ -87,6 +98,10 @@ pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
         return;
     };
     let block = blocks.swap_remove(chosen);
+    if earlier.iter().any(|other| name(other) == name(&block) && !other.settings().eq(block.settings())) {
+        reader
+            .assume(block.line, format!("the settings of the {scope}'s last start, at line {}", block.line));
+    }
     reader.reading.release =
         releases(text).find(|release| release.line > block.line).or_else(|| releases(text).last());
     reader.is_understood = block.header.is_some() && !block.entries.is_empty();

@@ -34,6 +34,27 @@ const TYPICAL: &[&str] = &[
 const ONLY_JAVA: &[&str] =
     &["key.deserializer", "key.serializer", "sasl.jaas.config", "ssl.truststore.location"];
 
+/// More names that librdkafka refuses. A file that is shared by several programs can have them beside its own.
+const OF_JAVA: &[&str] = &[
+    "buffer.memory",
+    "fetch.max.wait.ms",
+    "interceptor.classes",
+    "max.block.ms",
+    "max.poll.records",
+    "max.request.size",
+    "partitioner.class",
+    "value.deserializer",
+    "value.serializer",
+];
+
+/// Whether a client's properties have neither a prefix nor a name that tells its library.
+pub(crate) fn fits_both(reading: &Reading) -> bool {
+    let names: Vec<&str> = reading.entries.iter().map(|entry| entry.name.as_str()).collect();
+    reading.entries.iter().all(|entry| entry.written.is_none() && entry.default_of.is_none())
+        && marker(&names).is_none()
+        && !names.iter().any(|name| ONLY_JAVA.contains(name) || OF_JAVA.contains(name))
+}
+
 /// The index of the name that shows that these are the settings of librdkafka.
 #[must_use]
 pub fn marker(names: &[&str]) -> Option<usize> {
@@ -48,6 +69,11 @@ pub fn translate<'n>(scope: Scope, name: &'n str, value: &str) -> (&'n str, Stri
     let kibibytes = value.trim().parse::<u32>().map(|count| (u64::from(count) << 10).to_string());
     match (scope, name, kibibytes) {
         (Scope::Producer, BUFFER, Ok(bytes)) => ("buffer.memory", bytes),
+        (Scope::Producer, "linger.ms" | "queue.buffering.max.ms", _)
+            if let Ok(millis @ 0.0..=900_000.0) = value.trim().parse::<f64>() =>
+        {
+            ("linger.ms", millis.ceil().to_string())
+        }
         (Scope::Producer, "message.max.bytes", _) => ("max.request.size", value.to_owned()),
         (
             Scope::Producer | Scope::Consumer,

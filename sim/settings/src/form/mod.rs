@@ -21,7 +21,7 @@ mod topic;
 
 use crate::names::is_client;
 use crate::reader::Reader;
-use crate::release::ZOOKEEPER;
+use crate::release::{PROTOCOL, ZOOKEEPER};
 use crate::yaml::Node;
 
 /// Reads the documents of a YAML file.
@@ -79,6 +79,6 @@ pub(crate) fn read_application(reader: &mut Reader<'_>, documents: &[Node]) {
 
 /// The keys that the forms read like Kafka's settings.
 pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
-    let lists = [quarkus::KEYS, librdkafka::KEYS, smallrye::KEYS, &[ZOOKEEPER]];
+    let lists = [quarkus::KEYS, librdkafka::KEYS, smallrye::KEYS, &[PROTOCOL, ZOOKEEPER]];
     lists.into_iter().flatten().copied().chain(spring::keys()).chain(streams::keys()).chain(connect::keys())
 }

@@ -14,6 +14,7 @@ pub(super) const LAYOUT: Layout = Layout {
         "kind",
         "metadata.name",
         "spec.kafka.image",
+        "spec.kafka.metadataVersion",
         "spec.kafka.version",
         "spec.partitions",
         "spec.replicas",
@@ -60,12 +61,18 @@ pub(super) fn read(reader: &mut Reader<'_>, documents: &[Node]) {
                 let node = clusters[chosen].get("spec/kafka")?.get(key)?;
                 release(node.text()?, node.line)
             };
-            reader.reading.release =
+            let release =
                 declared("version", Release::of_version).or_else(|| declared("image", Release::of_image));
+            reader.reading.release =
+                Release::held_back(release, declared("metadataVersion", Release::of_version));
             reader.reading.zookeeper = clusters[chosen].get("spec/zookeeper").map(|node| node.line);
             let storage = of_kind("KafkaNodePool").filter_map(|pool| pool.get("spec/storage"));
             let storage = storage.chain(clusters[chosen].get("spec/kafka/storage")).flat_map(Node::flattened);
             for entry in storage.filter(|entry| entry.value == "ephemeral") {
+                reader.assume(
+                    entry.line,
+                    "disks that outlast a restart, despite the ephemeral storage".to_owned(),
+                );
                 let message =
                     "ephemeral storage is not simulated: brokers keep their disks when they restart"
                         .to_owned();

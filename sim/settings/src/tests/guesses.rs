@@ -13,6 +13,7 @@ fn assumed(name: &str, text: &str, scope: Scope) -> String {
     let others = reading.assumptions.iter().map(|it| match &it.assumed {
         Assumed::Part { kind, name } => format!("{kind}={name}@{}", it.line),
         Assumed::NothingFrom { key } => format!("{key}@{}", it.line),
+        Assumed::Other(what) => what.clone(),
     });
     defaults.chain(others).collect::<Vec<_>>().join(" ")
 }
@@ -195,4 +196,42 @@ fn a_file_is_incomplete_if_its_program_also_loads_one_beside_it() {
         let why = incomplete(source, &|name| (name == other).then(|| content.to_owned())).unwrap_or_default();
         assert!(why.contains(expected) && why.is_empty() == expected.is_empty(), "{name}, {other}: {why}");
     }
+}
+
+#[test]
+fn what_can_override_or_replace_the_settings_that_were_read_is_an_assumption() {
+    let assumed = |name, text: &str, scope| format!("{:?}", reading(name, text, scope).assumptions);
+    let service =
+        |lines: &str| format!("services:\n  a:\n    image: apache/kafka:${{V:-3.9.0}}\n    {lines}");
+    let broker = service(
+        "command: [start, --override, password=hunter2]\n    environment: { KAFKA_NUM_PARTITIONS: 2 }",
+    );
+    let said = assumed("c.yml", &broker, Broker);
+    assert!(said.contains("\"command\"") && said.contains("the default of ${V}"), "{said}");
+    let client =
+        service("environment: { SPRING_KAFKA_PRODUCER_ACKS: all, JAVA_TOOL_OPTIONS: -Dpassword=hunter2 }");
+    assert!(assumed("c.yml", &client, Producer).contains("JAVA_TOOL_OPTIONS"));
+    let strimzi = "apiVersion: kafka.strimzi.io/v1beta2\nkind: Kafka\nspec: { kafka: { storage: { type: ephemeral } } }";
+    assert!(assumed("k.yml", strimzi, Broker).contains("ephemeral"));
+
+    let start = |acks| format!("ProducerConfig values:\n\tacks = {acks}\n\tclient.id = producer-1\n");
+    for name in ["log", "log#producer-1"] {
+        check(name, &(start(0) + &start(1)), Producer, "acks=1@5");
+        assert!(assumed(name, &(start(0) + &start(1)), Producer).contains("last start, at line 4"));
+    }
+    assert_eq!(assumed("log", &start(1).repeat(2), Producer), "[]");
+}
+
+#[test]
+fn only_a_file_with_shared_names_leaves_the_library_open() {
+    let is_open = |text| reading("p", text, Producer).fits_both_libraries;
+    assert!(is_open("acks=all\nmessage.max.bytes=1000000"));
+    for text in ["acks=1\nmax.block.ms=5", "acks=1\nmessage.timeout.ms=5000", "spring.kafka.producer.acks=1"]
+    {
+        assert!(!is_open(text), "{text}");
+    }
+    assert_eq!(
+        crate::librdkafka::translate(Producer, "queue.buffering.max.ms", "0.5"),
+        ("linger.ms", "1".to_owned())
+    );
 }

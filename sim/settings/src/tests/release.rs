@@ -30,7 +30,9 @@ fn the_tag_of_a_known_image_gives_the_release() {
         ("apache/kafka@sha256:3.7", ""),
         ("bitnami/kafka:3", ""),
         ("localhost:5000/apache/kafka", ""),
-        ("wurstmeister/kafka:2.13-2.8.1", ""),
+        ("wurstmeister/kafka:2.13-2.8.1", "2.8.1@3"),
+        ("apache/kafka:${KAFKA_VERSION:-3.7.1}", "3.7.1@3"),
+        ("apache/kafka:${KAFKA_VERSION}", ""),
         ("not-apache/kafka:1.2", ""),
     ] {
         let text = format!("services:\n  a:\n    image: {image}\n    environment: {{ KAFKA_NODE_ID: 1 }}");
@@ -69,6 +71,28 @@ fn strimzi_has_a_version_or_an_image_for_each_cluster() {
         spec: { kafka: { image: 'quay.io/strimzi/kafka:latest-kafka-4.0.0' } }\n---\nkind: Kafka\nmetadata: { name: c }";
     let found = ["k.yaml#a", "k.yaml#b", "k.yaml#c"].map(|name| declared(name, text, Broker));
     assert_eq!(found, ["3.7.0@5 zookeeper@6", "4.0.0@11", ""]);
+}
+
+#[test]
+fn an_upgraded_cluster_has_the_release_of_its_features() {
+    let strimzi = |features: &str| {
+        let kafka = format!("  kafka:\n    version: 4.1.0\n    metadataVersion: {features}");
+        declared(
+            "k.yaml",
+            &format!("apiVersion: kafka.strimzi.io/v1beta2\nkind: Kafka\nspec:\n{kafka}"),
+            Broker,
+        )
+    };
+    assert_eq!(["3.9-IV0", "4.1-IV1"].map(strimzi), ["3.9@6", "4.1.0@5"]);
+    let protocol = "num.partitions=2\ninter.broker.protocol.version=3.3";
+    assert_eq!(declared("p", protocol, Broker), "3.3@2");
+    let log = |mode: &str| {
+        format!(
+            "KafkaConfig values:\n\tinter.broker.protocol.version = 3.3-IV3\n\t{mode}\nKafka version: 3.7.1"
+        )
+    };
+    assert_eq!(declared("log", &log("zookeeper.connect = a:1"), Broker), "3.3@2 zookeeper@3");
+    assert_eq!(declared("log", &log("process.roles = [broker]"), Broker), "3.7.1@4");
 }
 
 #[test]
