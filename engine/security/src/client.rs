@@ -148,7 +148,7 @@ fn connector(given: &Given) -> Result<Connector, String> {
 }
 
 fn versions(given: &Given) -> Result<Versions, String> {
-    // It names the newest version to use, and no server refuses a newer one that it offers itself.
+    // In Java it names the newest version to use. A newer one that both sides have does no harm.
     given.choice("ssl.protocol", &[("TLSv1.3", ()), ("TLSv1.2", ()), ("TLS", ())])?;
     let Some(enabled) = given.get("ssl.enabled.protocols") else { return Ok(Versions::Both) };
     let has = |version: &str| enabled.split(',').any(|one| one.trim() == version);

@@ -144,7 +144,7 @@ impl Compression {
             Compression::Snappy => snappy::decompress(content, bytes_max).map(Bytes::from),
             Compression::Lz4 => match lz4::single_block(content) {
                 Some(plain) => Compression::None.decompress(&plain, bytes_max),
-                None => self.read_bounded(lz4_flex::frame::FrameDecoder::new(&content[..]), bytes_max),
+                None => self.read_bounded(lz4::Reader::new(content), bytes_max),
             },
             Compression::Zstd
                 if content.starts_with(&ZSTD_USUAL_HEADER)
@@ -219,7 +219,9 @@ mod tests {
             for (content, repeat) in contents {
                 let content = content.repeat(repeat);
                 let compressed = Compression::Zstd.compress(&content);
-                let afresh = zstd::stream::encode_all(&content[..], zstd::DEFAULT_COMPRESSION_LEVEL).unwrap();
+                let mut encoder = zstd::Encoder::new(Vec::new(), zstd::DEFAULT_COMPRESSION_LEVEL).unwrap();
+                encoder.write_all(&content).unwrap();
+                let afresh = encoder.finish().unwrap();
                 prop_assert_eq!(&compressed, &afresh);
             }
         }

@@ -7,10 +7,10 @@
 #![expect(clippy::disallowed_methods, reason = "no result depends on what a thread keeps here")]
 
 use std::cell::RefCell;
-use std::io::Write;
+use std::io::{self, Read, Write};
 
 use bytes::{Buf, Bytes};
-use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
+use lz4_flex::frame::{BlockMode, BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
 use twox_hash::XxHash32;
 
 const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
@@ -40,6 +40,8 @@ fn framed(frame: FrameInfo, content: &[u8]) -> Vec<u8> {
     const REASON: &str = "compressing from memory into memory cannot fail";
     let mut encoder = FrameEncoder::with_frame_info(frame, Vec::new());
     encoder.write_all(content).expect(REASON);
+    // Otherwise the header of a single block gets the size of its content, which Java's does not have.
+    encoder.flush().expect(REASON);
     encoder.finish().expect(REASON)
 }
 
@@ -96,18 +98,47 @@ pub(super) fn unreadable_in_kafka(frame: &[u8]) -> Option<&'static str> {
     if flags & INDEPENDENT_BLOCKS == 0 {
         return Some("linked LZ4 blocks are not supported; compress with independent blocks");
     }
-    after_end_mark(*flags, rest).is_none().then_some("the LZ4 frame has no end mark; finish the frame")
+    let end_bytes = if flags & HAS_CHECKSUM == 0 { 4 } else { 8 };
+    let has_end = after_blocks(*flags, rest).is_some_and(|end| end.len() >= end_bytes);
+    (!has_end).then_some("the LZ4 frame has no end mark; finish the frame")
 }
 
-/// The bytes after the end mark of a frame, given those after its flags.
-fn after_end_mark(flags: u8, rest: &[u8]) -> Option<&[u8]> {
+/// The bytes after the last block of a frame, given those after its flags.
+fn after_blocks(flags: u8, rest: &[u8]) -> Option<&[u8]> {
     let bytes_if = |flag: u8, bytes: usize| if flags & flag == 0 { 0 } else { bytes };
     // The header also has the maximum block size and its own checksum.
     let mut rest = rest.get(2 + bytes_if(HAS_SIZE, 8)..)?;
     loop {
-        match usize::try_from(rest.try_get_u32_le().ok()? & !UNCOMPRESSED).ok()? {
-            0 => return rest.get(bytes_if(HAS_CHECKSUM, 4)..),
-            length => rest = rest.get(length + bytes_if(HAS_BLOCK_CHECKSUMS, 4)..)?,
+        match rest.first_chunk().map_or(0, |length| u32::from_le_bytes(*length) & !UNCOMPRESSED) {
+            0 => return Some(rest),
+            length => {
+                rest = rest.get(4 + usize::try_from(length).ok()? + bytes_if(HAS_BLOCK_CHECKSUMS, 4)..)?;
+            }
+        }
+    }
+}
+
+/// The library's reader, which also takes a frame whose blocks are whole and that has no end mark. Logs can hold such frames.
+pub(super) struct Reader<'a> {
+    decoder: FrameDecoder<&'a [u8]>,
+    lacks_end_mark: bool,
+}
+
+impl Reader<'_> {
+    pub(super) fn new(frame: &[u8]) -> Reader<'_> {
+        let end = frame
+            .strip_prefix(&MAGIC)
+            .and_then(<[u8]>::split_first)
+            .and_then(|(flags, rest)| after_blocks(*flags, rest));
+        Reader { decoder: FrameDecoder::new(frame), lacks_end_mark: end.is_some_and(|end| end.len() < 4) }
+    }
+}
+
+impl Read for Reader<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self.decoder.read(buffer) {
+            Err(error) if self.lacks_end_mark && error.kind() == io::ErrorKind::UnexpectedEof => Ok(0),
+            read => read,
         }
     }
 }
@@ -124,13 +155,17 @@ fn unpack(block: &[u8], bytes_max: usize) -> Option<Bytes> {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read;
-
-    use lz4_flex::frame::FrameDecoder;
     use proptest::prelude::*;
     use proptest::sample::{Index, select};
 
     use super::*;
+
+    #[test]
+    fn our_header_is_that_of_the_java_client() {
+        for bytes in [0, 10, 100_000] {
+            assert_eq!(compress(&vec![7; bytes])[..7], [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82], "{bytes}");
+        }
+    }
 
     /// Any header that [`single_block`] knows, and the content: few values pack well, and many do not at all.
     fn frames() -> impl Strategy<Value = (FrameInfo, Vec<u8>)> {

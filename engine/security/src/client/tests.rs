@@ -1,3 +1,5 @@
+//! Settings as people have them, against a TLS server in memory.
+
 use std::sync::Arc;
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};

@@ -349,7 +349,7 @@ fn q32_flexible_versions_begin_where_kafkas_do() {
         ApiKey::DeleteTopics | ApiKey::DescribeConfigs | ApiKey::OffsetForLeaderEpoch => 4,
         ApiKey::ApiVersions | ApiKey::FindCoordinator | ApiKey::ListGroups => 3,
         ApiKey::AddPartitionsToTxn | ApiKey::AddOffsetsToTxn | ApiKey::EndTxn | ApiKey::TxnOffsetCommit => 3,
-        ApiKey::DeleteGroups => 2,
+        ApiKey::DeleteGroups | ApiKey::SaslAuthenticate => 2,
         ApiKey::DeleteRecords | ApiKey::InitProducerId | ApiKey::AlterConfigs => 2,
         ApiKey::AlterReplicaLogDirs
         | ApiKey::DescribeLogDirs
@@ -359,8 +359,9 @@ fn q32_flexible_versions_begin_where_kafkas_do() {
         ApiKey::WriteTxnMarkers | ApiKey::DescribeClientQuotas | ApiKey::AlterClientQuotas => 1,
         _ => 0,
     };
-    assert!(!is_flexible(ApiKey::OffsetDelete, 0), "it has no flexible version");
-    for key in ApiKey::ALL.into_iter().filter(|key| *key != ApiKey::OffsetDelete) {
+    let never = [ApiKey::OffsetDelete, ApiKey::SaslHandshake];
+    assert!(never.iter().all(|key| !is_flexible(*key, 1)), "they have no flexible version");
+    for key in ApiKey::ALL.into_iter().filter(|key| !never.contains(key)) {
         let first = first(key);
         assert!(is_flexible(key, first) && (first == 0 || !is_flexible(key, first - 1)), "{key:?}");
         // A response header has tags as its body has, but for ApiVersions, which is read before it is known.
