@@ -8,6 +8,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -23,6 +24,16 @@ import org.apache.kafka.common.protocol.ApiKeys;
  * <pre>
  * java Ask check HOST:PORT MEANT DIALOGUE..     exits with 1 if a difference is not in MEANT
  * java Ask record HOST:PORT MEANT DIALOGUE..    writes the answers into the dialogues
+ * java Ask repeat HOST:PORT MEANT DIALOGUE..    like check, for Kafka itself: sends every request, advertised or not
+ * </pre>
+ *
+ * With -Dcontroller=HOST:PORT the cluster is a secured one, and `check` also fails if an API lacks its steps (see Rights).
+ * The `with` of a step can then have:
+ *
+ * <pre>
+ * "user": "alice"                               logs in as alice instead of admin; null: does not log in
+ * "broker": "controller"                        sends the request to the controller listener
+ * "inside": {"api": "..", "version": 1}         decodes the response in an Envelope
  * </pre>
  */
 public final class Ask {
@@ -38,19 +49,22 @@ public final class Ask {
 
     private final Servers servers;
     private final Shown shown = new Shown();
-    private final Map<Integer, JsonNode> served = new HashMap<>();
+    private final Advertised broker, controller;
     private final Map<String, Open> open = new HashMap<>();
 
     private Ask(String bootstrap) throws Exception {
-        servers = new Servers(bootstrap);
+        servers = new Servers(bootstrap, System.getProperty("controller"));
         shown.saved.put("now", new LongNode(shown.now));
-        for (JsonNode api : servers.ask(1, ApiKeys.API_VERSIONS, 0, "{}").get("apiKeys")) served.put(api.get("apiKey").asInt(), api);
+        broker = new Advertised(servers, 1);
+        controller = servers.isSecured() ? new Advertised(servers, Servers.CONTROLLER) : null;
     }
 
     public static void main(String[] arguments) throws Exception {
         boolean records = arguments[0].equals("record");
+        boolean checks = arguments[0].equals("check");
         Ask ask = new Ask(arguments[1]);
         Meant meant = new Meant(Path.of(arguments[2]));
+        Rights rights = new Rights();
         int asked = 0;
         Map<String, Integer> notServed = new TreeMap<>();
         for (int i = 3; i < arguments.length; i++) {
@@ -62,8 +76,10 @@ public final class Ask {
                     continue;
                 }
                 for (int version : step.versions) {
+                    boolean isServed = (step.isForController() ? ask.controller : ask.broker).has(step.api, version);
+                    if (isServed) rights.add(step);
                     boolean isOdd = step.with.has("key") || CLOSED.equals(step.answers.get(version));
-                    if (!records && !isOdd && !ask.serves(step.api, version)) {
+                    if (checks && !isOdd && !isServed) {
                         notServed.merge(step.api, 1, Integer::sum);
                         continue;
                     }
@@ -82,7 +98,8 @@ public final class Ask {
             if (records) dialogue.write();
         }
         System.out.println(asked + " requests" + (notServed.isEmpty() ? "" : "; not sent, as these versions are not served: " + notServed));
-        System.exit(records || meant.tell() ? 0 : 1);
+        boolean isComplete = !checks || !ask.servers.isSecured() || rights.cover(ask.broker, ask.controller);
+        System.exit(records || meant.tell() && isComplete ? 0 : 1);
     }
 
     private static void await(Ask ask, JsonNode wait, Dialogue dialogue) throws Exception {
@@ -92,11 +109,6 @@ public final class Ask {
             // What comes next will show it.
             System.out.println(dialogue.file.getFileName() + ": " + e.getMessage());
         }
-    }
-
-    private boolean serves(String api, int version) {
-        JsonNode known = served.get((int) Messages.api(api).id);
-        return known != null && known.get("minVersion").asInt() <= version && version <= known.get("maxVersion").asInt();
     }
 
     /** Sends it and reads the answer; null if the answer is read later. */
@@ -110,13 +122,14 @@ public final class Ask {
         for (int i = 0; ; i++) {
             int node = servers.find(with.path("broker").asText("1"));
             String name = with.path("connection").asText("");
+            String user = with.has("user") ? with.get("user").textValue() : Servers.ADMIN;
             byte[] frame = Messages.request(api, version, expand(step.body, version), with);
-            Servers.Connection connection = servers.connection(node, name);
+            Servers.Connection connection = servers.connection(node, name, user);
             try {
                 connection.send(frame);
             } catch (IOException closed) {
                 connection.socket.close();
-                connection = servers.connection(node, name);
+                connection = servers.connection(node, name, user);
                 connection.send(frame);
             }
             Open sent = new Open(api, version, connection);
@@ -136,6 +149,7 @@ public final class Ask {
         ObjectNode answer;
         try {
             answer = Messages.answer(sent.api, sent.version, sent.connection.receive(with.path("patience").asInt(PATIENCE_MS)));
+            if (with.has("inside")) unwrap(answer, with.get("inside"));
         } catch (SocketTimeoutException late) {
             sent.connection.socket.close();
             return SILENCE;
@@ -149,6 +163,12 @@ public final class Ask {
         shown.learn(answer);
         with.path("save").fields().forEachRemaining(entry -> shown.saved.put(entry.getKey(), answer.at(entry.getValue().asText())));
         return shown.of(answer, with.path("anyNode").asBoolean());
+    }
+
+    private static void unwrap(ObjectNode envelope, JsonNode inside) throws IOException, Messages.Unreadable {
+        byte[] frame = envelope.get("responseData").binaryValue();
+        if (frame == null || frame.length == 0) return;
+        envelope.set("responseData", Messages.answer(Messages.api(inside.get("api").asText()), inside.get("version").asInt(), frame));
     }
 
     /** Puts saved values in the place of ${name} and ${name+1}, and bytes in that of what stands for them. */
@@ -165,6 +185,11 @@ public final class Ask {
             out.set(field.getKey().replace("${v}", Integer.toString(version)), expand(field.getValue(), version));
         }
         if (out.has("$hex")) return new BinaryNode(HexFormat.of().parseHex(out.get("$hex").asText()));
+        if (out.has("$utf8")) return new BinaryNode(out.get("$utf8").asText().getBytes(StandardCharsets.UTF_8));
+        if (out.has("$request")) {
+            ApiKeys api = Messages.api(out.get("$request").asText());
+            return new BinaryNode(Messages.request(api, out.path("version").asInt(), out.path("body"), Messages.JSON.createObjectNode()));
+        }
         if (out.has("$repeat")) return new TextNode(out.get("$repeat").asText().repeat(out.get("times").asInt()));
         if (out.has("$batch")) return new BinaryNode(Batches.write(out.get("$batch"), shown.now));
         if (out.has("$batches")) {

@@ -33,6 +33,10 @@ final class Dialogue {
         JsonNode wait;
         final Map<Integer, JsonNode> answers = new LinkedHashMap<>();
         final List<String> comments = new ArrayList<>();
+
+        boolean isForController() {
+            return with.path("broker").asText().equals("controller");
+        }
     }
 
     private static final String VERSION = "${v}";

@@ -3,9 +3,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 
@@ -31,6 +33,7 @@ final class Meant {
 
     private final List<Rule> rules = new ArrayList<>();
     private final Map<String, TreeSet<Integer>> found = new LinkedHashMap<>();
+    private final Set<String> dialogues = new HashSet<>();
     private int same;
     private int meant;
 
@@ -42,6 +45,7 @@ final class Meant {
     }
 
     void compare(String question, String api, int version, JsonNode kafka, JsonNode here) {
+        dialogues.add(dialogue(question));
         List<Difference> differences = Difference.between(kafka == null ? Messages.JSON.missingNode() : kafka, here);
         if (differences.isEmpty()) same++;
         boolean isMeant = !differences.isEmpty();
@@ -52,6 +56,10 @@ final class Meant {
             found.computeIfAbsent(line, key -> new TreeSet<>()).add(version);
         }
         if (isMeant) meant++;
+    }
+
+    private static String dialogue(String question) {
+        return question.split(":", 2)[0];
     }
 
     private boolean isMeant(String question, String field) {
@@ -68,7 +76,10 @@ final class Meant {
     boolean tell() {
         System.out.println(same + " answers are Kafka's, " + meant + " differ as they are meant to");
         found.forEach((line, versions) -> System.out.println(line + " in versions " + versions));
-        List<String> unused = rules.stream().filter(rule -> rule.used == 0).map(rule -> rule.text).toList();
+        List<String> unused = rules.stream()
+                .filter(rule -> rule.used == 0 && dialogues.contains(dialogue(rule.text)))
+                .map(rule -> rule.text)
+                .toList();
         unused.forEach(rule -> System.out.println("no difference like this was seen: " + rule));
         return found.isEmpty();
     }

@@ -5,6 +5,7 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
@@ -12,6 +13,10 @@ import org.apache.kafka.common.protocol.ApiKeys;
 
 /** The brokers of the cluster that is asked, and the connections to them. */
 final class Servers {
+    /** The node that stands for the controller listener of a secured cluster. */
+    static final int CONTROLLER = -1;
+    /** The super user of a secured cluster. */
+    static final String ADMIN = "admin";
     private static final int TRIES = 200;
     private static final int PAUSE_MS = 50;
     private static final JsonNode NOTHING = Messages.JSON.createObjectNode();
@@ -19,8 +24,10 @@ final class Servers {
     private final Map<Integer, String> addresses = new TreeMap<>();
     private final Map<String, Connection> connections = new HashMap<>();
 
-    Servers(String bootstrap) throws Exception {
+    /** `controller` is null unless the cluster is secured. */
+    Servers(String bootstrap, String controller) throws Exception {
         addresses.put(0, bootstrap);
+        if (controller != null) addresses.put(CONTROLLER, controller);
         for (JsonNode broker : ask(0, ApiKeys.METADATA, 12, "{'topics':[]}").get("brokers")) {
             addresses.put(broker.get("nodeId").asInt(), broker.get("host").asText() + ":" + broker.get("port").asInt());
         }
@@ -28,22 +35,42 @@ final class Servers {
 
     /** One question of our own. */
     ObjectNode ask(int node, ApiKeys api, int version, String body) throws Exception {
-        Connection connection = connection(node, "own");
+        return ask(connection(node, "own", ADMIN), api, version, body);
+    }
+
+    private static ObjectNode ask(Connection connection, ApiKeys api, int version, String body) throws Exception {
         connection.send(Messages.request(api, version, Messages.JSON.readTree(body.replace('\'', '"')), NOTHING));
         return Messages.answer(api, version, connection.receive(10_000));
     }
 
-    /** A connection for a name: the same one as long as it is open. */
-    Connection connection(int node, String name) throws IOException {
-        Connection known = connections.get(node + " " + name);
+    boolean isSecured() {
+        return addresses.containsKey(CONTROLLER);
+    }
+
+    /** A connection for a name and a user: the same one as long as it is open. With a null `user` there is no login. */
+    Connection connection(int node, String name, String user) throws Exception {
+        String key = node + " " + name + " " + user;
+        Connection known = connections.get(key);
         if (known != null && !known.socket.isClosed()) return known;
         Connection opened = new Connection(addresses.get(node));
-        connections.put(node + " " + name, opened);
+        if (isSecured() && user != null) logIn(opened, user);
+        connections.put(key, opened);
         return opened;
     }
 
-    /** "2", or the broker that is "leader:TOPIC:PARTITION", "follower:..", "coordinator:GROUP" or "stranger:GROUP". */
+    /** SASL/PLAIN, with the password that secured.sh gives the user. */
+    private static void logIn(Connection connection, String user) throws Exception {
+        ObjectNode response = ask(connection, ApiKeys.SASL_HANDSHAKE, 1, "{'mechanism':'PLAIN'}");
+        if (response.get("errorCode").asInt() == 0) {
+            byte[] message = ("\0" + user + "\0" + user + "-secret").getBytes(StandardCharsets.UTF_8);
+            response = ask(connection, ApiKeys.SASL_AUTHENTICATE, 2, Messages.JSON.createObjectNode().put("authBytes", message).toString());
+        }
+        if (response.get("errorCode").asInt() != 0) throw new IllegalStateException(user + " cannot log in: " + response);
+    }
+
+    /** "2", "controller", or the broker that is "leader:TOPIC:PARTITION", "follower:..", "coordinator:GROUP" or "stranger:GROUP". */
     int find(String who) throws Exception {
+        if (who.equals("controller")) return CONTROLLER;
         String[] parts = who.split(":");
         if (parts.length == 1) return Integer.parseInt(who);
         boolean ofGroup = parts[0].equals("coordinator") || parts[0].equals("stranger");
@@ -114,7 +141,7 @@ final class Servers {
         }
         String name = what.path("topic").asText(what.path("gone").asText());
         for (int node : addresses.keySet()) {
-            if (node == 0) continue;
+            if (node <= 0) continue;
             JsonNode topic = topic(node, name);
             if ((topic.get("errorCode").asInt() == 0) == what.has("gone")) return false;
             if (what.has("partitions") && topic.get("partitions").size() != what.get("partitions").asInt()) return false;

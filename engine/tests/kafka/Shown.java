@@ -49,7 +49,7 @@ final class Shown {
         if (value.isObject()) {
             ObjectNode out = Messages.JSON.createObjectNode();
             value.fields().forEachRemaining(field -> {
-                JsonNode shown = LEFT_OUT.contains(field.getKey()) ? null : of(field.getKey(), field.getValue(), anyNode);
+                JsonNode shown = isLeftOut(value, field.getKey()) ? null : of(field.getKey(), field.getValue(), anyNode);
                 if (shown != null && !saysNothing(shown)) out.set(field.getKey(), shown);
             });
             return out;
@@ -75,6 +75,13 @@ final class Shown {
         if (name.equals("sessionId") && number > 0) return new TextNode(known(value, "a session"));
         if (number > 0 && (name.equals("controllerId") || anyNode && NODES.contains(name))) return new TextNode("a node");
         return Math.abs(number - now) < 2 * HOUR_MS ? new TextNode(time(number)) : value;
+    }
+
+    /** The host of an ACL is shown. So is a message that was saved, by its name: two responses can be required to have the same. */
+    private boolean isLeftOut(JsonNode parent, String name) {
+        if (name.equals("host") && parent.has("principal")) return false;
+        if (name.equals("errorMessage") && parent.get(name).isTextual() && known(parent.get(name), null) != null) return false;
+        return LEFT_OUT.contains(name);
     }
 
     private static boolean saysNothing(JsonNode value) {

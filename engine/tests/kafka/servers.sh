@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 # Starts Apache Kafka or a served cluster on loopback, and stops it when the script ends. Sourced by scripts that have set `here`
-# to this directory. Sets `jars` and `work`, a temporary directory. Both functions set `bootstrap`.
+# to this directory. Sets `jars` and `work`, a temporary directory. The `serve_` functions set `bootstrap`.
 jars=$("${here:?}/jars.sh")
 work=$(mktemp -d)
 servers=()
+cluster_id=4L6g3nShT-eMCtK--X86sw
 trap '[ ${#servers[@]} -eq 0 ] || { kill -TERM "${servers[@]}" 2>/dev/null; wait "${servers[@]}" 2>/dev/null; } || true; rm -rf "$work"' EXIT
 
 # free_ports N: ports that nobody uses at the moment.
@@ -34,7 +35,15 @@ controller.listener.names=CONTROLLER
 log.dirs=$work/$node
 ${3:+broker.rack=${racks[node - 1]}}
 END
-        java -cp "$jars/*" kafka.tools.StorageTool format --cluster-id 4L6g3nShT-eMCtK--X86sw --config "$file" >/dev/null 2>&1
+    done
+    start_kafka "${ports[@]:0:brokers}"
+}
+
+# start_kafka PORT...: starts a node for each broker port, from $work/1.properties, $work/2.properties and so on.
+start_kafka() {
+    local brokers=$# ports=("$@") node
+    for node in $(seq "$brokers"); do
+        java -cp "$jars/*" kafka.tools.StorageTool format --cluster-id "$cluster_id" --config "$work/$node.properties" >/dev/null 2>&1
     done
     for node in $(seq "$brokers"); do
         java -Xmx512m -cp "$jars/*" kafka.Kafka "$work/$node.properties" >"$work/$node.out" 2>&1 &
@@ -54,7 +63,12 @@ END
 
 # serve_tribunal TRIBUNAL PROPERTIES BROKERS [RACKS]
 serve_tribunal() {
-    "$1" serve --brokers "$3" ${4:+--racks "$4"} --port 0 --log-level error --properties "$2" >"$work/out" 2>"$work/err" &
+    start_tribunal "$1" --brokers "$3" ${4:+--racks "$4"} --port 0 --properties "$2"
+}
+
+# start_tribunal TRIBUNAL OPTION...
+start_tribunal() {
+    "$1" serve "${@:2}" --log-level error >"$work/out" 2>"$work/err" &
     servers+=($!)
     for _ in $(seq 300); do
         bootstrap=$(sed -n 's/^ready: bootstrap.servers=\([^,]*\).*/\1/p' "$work/out")
