@@ -143,6 +143,7 @@ impl Leader {
             client_id: None,
             client_address: None,
             topic_ids: None,
+            access: None,
         };
         self.step(Input::Request { context, request });
     }

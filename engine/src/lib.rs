@@ -9,6 +9,7 @@
 //!
 //! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
+mod access;
 pub mod broker;
 mod codec;
 pub mod config;

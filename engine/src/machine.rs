@@ -9,12 +9,12 @@ use std::sync::Arc;
 
 use crate::event::Event;
 use crate::id::{ConnectionId, CorrelationId, Endpoint, NodeId};
-use crate::message::{Request, Response, TopicIds};
+use crate::message::{Request, Response, ScramCredentials, TopicIds};
 use crate::storage::{DiskOp, DiskOutcome, DiskToken};
 use crate::time::{Duration, Instant, Now};
 
 /// Where a request came from, and what its reply needs.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct RequestContext {
     /// The connection it arrived on.
     pub connection: ConnectionId,
@@ -28,6 +28,38 @@ pub struct RequestContext {
     pub client_address: Option<IpAddr>,
     /// The topics it named by id, if it did.
     pub topic_ids: Option<Arc<TopicIds>>,
+    /// None for an anonymous client that was denied nothing.
+    pub access: Option<Arc<Access>>,
+}
+
+impl RequestContext {
+    /// The name of its principal, without `User:`.
+    #[must_use]
+    pub fn user(&self) -> &str {
+        self.access.as_ref().and_then(|access| access.user.as_deref()).unwrap_or(Access::ANONYMOUS)
+    }
+}
+
+/// Who has sent a request, and what follows from that for its response.
+#[derive(Clone, Default, PartialEq, Debug)]
+pub struct Access {
+    /// From a login or a certificate.
+    pub(crate) user: Option<String>,
+    /// The response for the entries that were taken out of the request.
+    pub(crate) refused: Option<Response>,
+    /// The correlation id inside the envelope, if it came in one.
+    pub(crate) enveloped: Option<CorrelationId>,
+}
+
+impl Access {
+    /// The user of a client that has no name.
+    pub const ANONYMOUS: &str = "ANONYMOUS";
+
+    /// For [`RequestContext::access`].
+    #[must_use]
+    pub fn of(user: String) -> Arc<Access> {
+        Arc::new(Access { user: Some(user), ..Access::default() })
+    }
 }
 
 /// Matches a reply with the call it answers. Chosen by the machine.
@@ -234,6 +266,9 @@ impl Effects {
 
     /// Answers a request.
     pub fn respond(&mut self, context: &RequestContext, mut response: Response) {
+        if let Some(refused) = context.access.as_ref().and_then(|access| access.refused.as_ref()) {
+            response.merge(refused);
+        }
         if let Some(ids) = &context.topic_ids {
             ids.put_back(&mut response);
         }
@@ -330,6 +365,11 @@ pub trait Machine {
     where
         Self: Sized,
     {
+        None
+    }
+
+    /// The credentials that logins are checked against; none while the metadata is not read.
+    fn scram_credentials(&self) -> Option<&ScramCredentials> {
         None
     }
 

@@ -13,6 +13,18 @@ use crate::store::{Identity, Source};
 use crate::tls::{Connector, Trust, Verification, Versions};
 use crate::{jaas, store};
 
+/// Each with whether it has TLS, and SASL.
+const PROTOCOLS: [(&str, (bool, bool)); 4] = [
+    ("PLAINTEXT", (false, false)),
+    ("SSL", (true, false)),
+    ("SASL_PLAINTEXT", (false, true)),
+    ("SASL_SSL", (true, true)),
+];
+
+pub(crate) fn protocol(name: &str) -> Option<(bool, bool)> {
+    PROTOCOLS.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, parts)| *parts)
+}
+
 /// `security.protocol` with everything that it needs. The default is PLAINTEXT. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Security(Option<Arc<Parts>>);
@@ -65,13 +77,7 @@ impl Security {
             return Ok(self.clone());
         }
         given.check_names()?;
-        let protocols = [
-            ("PLAINTEXT", (false, false)),
-            ("SSL", (true, false)),
-            ("SASL_PLAINTEXT", (false, true)),
-            ("SASL_SSL", (true, true)),
-        ];
-        let (encrypts, logs_in) = given.choice("security.protocol", &protocols)?.ok_or(
+        let (encrypts, logs_in) = given.choice("security.protocol", &PROTOCOLS)?.ok_or(
             "`security.protocol` is missing, so the other security settings would not be used; set it to SSL, SASL_SSL, \
              SASL_PLAINTEXT or PLAINTEXT",
         )?;
@@ -147,7 +153,7 @@ fn connector(given: &Given) -> Result<Connector, String> {
     )
 }
 
-fn versions(given: &Given) -> Result<Versions, String> {
+pub(crate) fn versions(given: &Given) -> Result<Versions, String> {
     // In Java it names the newest version to use. A newer one that both sides have does no harm.
     given.choice("ssl.protocol", &[("TLSv1.3", ()), ("TLSv1.2", ()), ("TLS", ())])?;
     let Some(enabled) = given.get("ssl.enabled.protocols") else { return Ok(Versions::Both) };
@@ -161,21 +167,26 @@ fn versions(given: &Given) -> Result<Versions, String> {
 }
 
 fn trust(given: &Given) -> Result<Trust, String> {
+    truststore(given)?.map_or_else(Trust::of_system, Ok)
+}
+
+/// None stands for the system's roots.
+pub(crate) fn truststore(given: &Given) -> Result<Option<Trust>, String> {
     let names = ["ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location", "ssl.ca.pem"];
     match given.one_of(&names)? {
-        Some(("ssl.ca.location", "probe")) => return Trust::of_system(),
+        Some(("ssl.ca.location", "probe")) => return Ok(None),
         Some(("ssl.ca.location", path)) if Path::new(path).is_dir() => {
-            return Trust::of_directory(Path::new(path));
+            return Trust::of_directory(Path::new(path)).map(Some);
         }
         _ => {}
     }
-    let Some(source) = source(given, &names)? else { return Trust::of_system() };
+    let Some(source) = source(given, &names)? else { return Ok(None) };
     let password =
         store::Password { name: "ssl.truststore.password", value: given.get("ssl.truststore.password") };
-    Trust::new(source.certificates(password)?).map_err(|problem| source.problem(problem))
+    Trust::new(source.certificates(password)?).map(Some).map_err(|problem| source.problem(problem))
 }
 
-fn identity(given: &Given) -> Result<Option<Identity>, String> {
+pub(crate) fn identity(given: &Given) -> Result<Option<Identity>, String> {
     let key =
         source(given, &["ssl.keystore.location", "ssl.keystore.key", "ssl.key.location", "ssl.key.pem"])?;
     let chain = source(
@@ -261,11 +272,15 @@ fn credentials(given: &Given) -> Result<Credentials, String> {
 }
 
 fn token_file(given: &Given) -> Result<PathBuf, String> {
-    let url = given.get("sasl.oauthbearer.token.endpoint.url").and_then(|url| url.strip_prefix("file:")).ok_or(
+    Ok(given.get("sasl.oauthbearer.token.endpoint.url").and_then(file_of_url).ok_or(
         "OAUTHBEARER needs a token in a file: set `sasl.oauthbearer.token.endpoint.url` to file:///PATH, and let another \
          program renew that file",
-    )?;
-    Ok(PathBuf::from(&*percent_decode_str(url.strip_prefix("//").unwrap_or(url)).decode_utf8_lossy()))
+    )?)
+}
+
+pub(crate) fn file_of_url(url: &str) -> Option<PathBuf> {
+    let path = url.strip_prefix("file:")?;
+    Some(PathBuf::from(&*percent_decode_str(path.strip_prefix("//").unwrap_or(path)).decode_utf8_lossy()))
 }
 
 #[cfg(test)]

@@ -3,10 +3,12 @@
 //! It owns no socket. Keys and nonces come from the operating system, so nothing here runs in a simulation. No error and no `Debug`
 //! output has a password, a key or a token.
 
+pub mod authority;
 mod client;
 pub mod jaas;
 mod login;
 mod scram;
+pub mod server;
 mod settings;
 pub mod store;
 pub mod tls;
@@ -15,3 +17,15 @@ mod verifier;
 pub use client::{ClientSecurity, Security};
 pub use login::{Credentials, Login};
 pub use settings::is_setting;
+
+/// Bytes from the operating system's generator.
+///
+/// # Panics
+/// If the system has none. Nothing could be protected then.
+#[must_use]
+pub fn random<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
+    ring::rand::SecureRandom::fill(&ring::rand::SystemRandom::new(), &mut bytes)
+        .expect("the operating system gives random numbers");
+    bytes
+}

@@ -79,7 +79,7 @@ impl Credentials {
         let (step, secret, message) = match &self.0 {
             Kind::Plain { user, password } => (Step::Sent, password.clone(), format!("\0{user}\0{password}")),
             Kind::Scram { hash, user, password, is_delegation_token } => {
-                let first = First::new(user, *is_delegation_token)?;
+                let first = First::new(user, *is_delegation_token);
                 let message = first.message();
                 (Step::Challenge(*hash, first), password.clone(), message)
             }

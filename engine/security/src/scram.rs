@@ -1,15 +1,15 @@
-//! The client's side of SCRAM (RFC 5802 and 7677). As in Kafka, a password is its UTF-8 bytes, without SASLprep.
+//! The keys of SCRAM (RFC 5802 and 7677), and its client's side. As in Kafka, a password is its UTF-8 bytes, without SASLprep.
 
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ring::rand::{SecureRandom as _, SystemRandom};
 use ring::{digest, hmac, pbkdf2};
 
 /// Fewer would make a password easier to guess, and more would let a server stall the client. Kafka allows 16 384.
-const ITERATIONS: RangeInclusive<u32> = 4096..=131_072;
+const ITERATIONS: RangeInclusive<u32> = ITERATIONS_MIN.get()..=131_072;
+pub(crate) const ITERATIONS_MIN: NonZeroU32 = NonZeroU32::new(4096).expect("it is not zero");
 /// No channel binding, and no other identity.
 const HEADER: &str = "n,,";
 
@@ -33,6 +33,26 @@ impl Hash {
             Hash::Sha512 => (hmac::HMAC_SHA512, pbkdf2::PBKDF2_HMAC_SHA512),
         }
     }
+
+    pub(crate) fn digest(self, bytes: &[u8]) -> Vec<u8> {
+        digest::digest(self.algorithms().0.digest_algorithm(), bytes).as_ref().to_vec()
+    }
+
+    pub(crate) fn sign(self, key: &[u8], message: &str) -> Vec<u8> {
+        hmac::sign(&hmac::Key::new(self.algorithms().0, key), message.as_bytes()).as_ref().to_vec()
+    }
+
+    /// The client key and the server key of a password.
+    pub(crate) fn keys(self, password: &str, salt: &[u8], iterations: NonZeroU32) -> (Vec<u8>, Vec<u8>) {
+        let (mac, derivation) = self.algorithms();
+        let mut salted = vec![0; mac.digest_algorithm().output_len()];
+        pbkdf2::derive(derivation, iterations, salt, password.as_bytes(), &mut salted);
+        (self.sign(&salted, "Client Key"), self.sign(&salted, "Server Key"))
+    }
+}
+
+pub(crate) fn xor(one: &[u8], other: &[u8]) -> Vec<u8> {
+    one.iter().zip(other).map(|(a, b)| a ^ b).collect()
 }
 
 /// The client's first message.
@@ -48,10 +68,8 @@ pub(crate) struct Expected {
 }
 
 impl First {
-    pub(crate) fn new(user: &str, is_delegation_token: bool) -> Result<First, String> {
-        let mut nonce = [0; 24];
-        SystemRandom::new().fill(&mut nonce).map_err(|_| "the system gives no random numbers")?;
-        Ok(First::with_nonce(user, STANDARD.encode(nonce), is_delegation_token))
+    pub(crate) fn new(user: &str, is_delegation_token: bool) -> First {
+        First::with_nonce(user, STANDARD.encode(crate::random::<24>()), is_delegation_token)
     }
 
     fn with_nonce(user: &str, nonce: String, is_delegation_token: bool) -> First {
@@ -80,16 +98,11 @@ impl First {
                 "it asks for {iterations} SCRAM iterations, and {ITERATIONS:?} are accepted"
             ));
         }
-        let (mac, derivation) = hash.algorithms();
-        let mut salted = vec![0; mac.digest_algorithm().output_len()];
-        pbkdf2::derive(derivation, iterations, &salt, password.as_bytes(), &mut salted);
-        let sign = |key: &[u8], message: &str| hmac::sign(&hmac::Key::new(mac, key), message.as_bytes());
+        let (client_key, server_key) = hash.keys(password, &salt, iterations);
         let unproven = format!("c={},r={nonce}", STANDARD.encode(HEADER));
         let exchange = format!("{},{text},{unproven}", self.bare);
-        let key = sign(&salted, "Client Key");
-        let signature = sign(digest::digest(mac.digest_algorithm(), key.as_ref()).as_ref(), &exchange);
-        let proof: Vec<u8> = key.as_ref().iter().zip(signature.as_ref()).map(|(a, b)| a ^ b).collect();
-        let key = hmac::Key::new(mac, sign(&salted, "Server Key").as_ref());
+        let proof = xor(&client_key, &hash.sign(&hash.digest(&client_key), &exchange));
+        let key = hmac::Key::new(hash.algorithms().0, &server_key);
         Ok((format!("{unproven},p={}", STANDARD.encode(proof)), Expected { key, exchange }))
     }
 }
@@ -148,7 +161,7 @@ mod tests {
 
     #[test]
     fn every_login_has_its_own_nonce_and_an_escaped_name() {
-        let [one, other] = [(); 2].map(|()| First::new("a=b,c", false).unwrap().message());
+        let [one, other] = [(); 2].map(|()| First::new("a=b,c", false).message());
         assert!(one.starts_with("n,,n=a=3Db=2Cc,r=") && one != other, "{one}");
     }
 }

@@ -62,6 +62,10 @@ pub fn is_setting(name: &str) -> bool {
     ["security.", "ssl.", "sasl.", "enable.ssl."].iter().any(|prefix| name.starts_with(prefix))
 }
 
+pub(crate) fn is_read(name: &str) -> bool {
+    READ.contains(&name)
+}
+
 /// The security settings of one client. An empty value is no value.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Given(pub(crate) BTreeMap<String, String>);

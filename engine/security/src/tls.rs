@@ -7,7 +7,7 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
 use rustls::sign::SingleCertAndKey;
 use rustls::version::{TLS12, TLS13};
-use rustls::{AlertDescription, CertificateError, ClientConfig, Error};
+use rustls::{AlertDescription, CertificateError, ClientConfig, Error, SupportedProtocolVersion};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 
@@ -22,6 +22,17 @@ pub enum Versions {
     Both,
     Tls12,
     Tls13,
+}
+
+impl Versions {
+    pub(crate) fn list(self) -> &'static [&'static SupportedProtocolVersion] {
+        static BOTH: [&SupportedProtocolVersion; 2] = [&TLS13, &TLS12];
+        match self {
+            Versions::Both => &BOTH,
+            Versions::Tls12 => &BOTH[1..],
+            Versions::Tls13 => &BOTH[..1],
+        }
+    }
 }
 
 #[expect(
@@ -53,13 +64,8 @@ impl Connector {
     ) -> Result<Connector, String> {
         let provider = provider();
         let verifier = Verifier { verification, algorithms: provider.signature_verification_algorithms };
-        let versions: &[_] = match versions {
-            Versions::Both => &[&TLS13, &TLS12],
-            Versions::Tls12 => &[&TLS12],
-            Versions::Tls13 => &[&TLS13],
-        };
         let builder = ClientConfig::builder_with_provider(provider)
-            .with_protocol_versions(versions)
+            .with_protocol_versions(versions.list())
             .map_err(|error| error.to_string())?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier));

@@ -18,7 +18,7 @@ use x509_parser::prelude::{GeneralName, X509Certificate};
 /// The certificates that a client trusts.
 #[derive(Debug)]
 pub struct Trust {
-    roots: RootCertStore,
+    pub(crate) roots: RootCertStore,
     certificates: Vec<CertificateDer<'static>>,
 }
 

@@ -1,23 +1,21 @@
 //! A broker that knows only addresses of controllers (`controller.quorum.bootstrap.servers`) asks one of them for the rest.
 
-use std::io::{self, Read as _, Write as _};
-use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
+use std::io;
 
-use bytes::BytesMut;
 use tracing::warn;
+use tribunal_engine::client::block_on;
+use tribunal_engine::driver::real::RealPlatform;
+use tribunal_engine::driver::{Clock as _, Platform as _, call_once};
 use tribunal_engine::error::ErrorCode;
-use tribunal_engine::id::{CorrelationId, Endpoint, NodeId};
-use tribunal_engine::message::{ApiKey, DescribeClusterRequest, Response};
+use tribunal_engine::id::{Endpoint, NodeId};
+use tribunal_engine::message::{DescribeClusterRequest, Response};
 use tribunal_engine::time::Duration;
-use tribunal_engine::wire::{RequestHeader, decode_response, encode_request};
+use tribunal_security::Security;
 
 /// Together a minute at least, as Kafka's `initial.broker.registration.timeout.ms`: containers start in any order.
 const ROUNDS: u32 = 240;
 const PAUSE: Duration = Duration::from_millis(250);
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
-const ANSWER_BYTES_MAX: u32 = 64 * 1024;
-/// The first version of DescribeCluster that can ask for controllers.
-const VERSION: i16 = 1;
 
 /// What every controller knows.
 pub(super) struct Quorum {
@@ -26,12 +24,12 @@ pub(super) struct Quorum {
 }
 
 /// Asks until one of `controllers` answers.
-pub(super) fn find(controllers: &[Endpoint]) -> io::Result<Quorum> {
+pub(super) fn find(controllers: &[Endpoint], security: &Security) -> io::Result<Quorum> {
     let mut failures = Vec::new();
     for round in 0..ROUNDS {
         failures.clear();
         for controller in controllers {
-            match ask(controller) {
+            match block_on(ask(controller, security)) {
                 Ok(quorum) => return Ok(quorum),
                 Err(error) => failures.push(format!("{controller}: {error}")),
             }
@@ -47,33 +45,21 @@ pub(super) fn find(controllers: &[Endpoint]) -> io::Result<Quorum> {
     )))
 }
 
-fn ask(controller: &Endpoint) -> io::Result<Quorum> {
-    let none = Err(io::Error::other("the host name does not resolve"));
-    (&*controller.host, controller.port)
-        .to_socket_addrs()?
-        .fold(none, |before, address| before.or_else(|_| ask_at(address)))
-}
-
-fn ask_at(address: SocketAddr) -> io::Result<Quorum> {
-    let mut stream = TcpStream::connect_timeout(&address, ANSWER_WITHIN)?;
-    stream.set_read_timeout(Some(ANSWER_WITHIN))?;
-    let key = ApiKey::DescribeCluster;
-    let header = RequestHeader { key, version: VERSION, correlation: CorrelationId(0), client_id: None };
+async fn ask(controller: &Endpoint, security: &Security) -> Result<Quorum, String> {
+    let platform = RealPlatform::of_client();
     let request =
         DescribeClusterRequest { endpoint_type: DescribeClusterRequest::CONTROLLERS, ..Default::default() };
-    let mut frame = BytesMut::new();
-    encode_request(&header, &request.into(), &mut frame);
-    stream.write_all(&frame)?;
-    let (mut length, mut answer) = ([0; 4], Vec::new());
-    stream.read_exact(&mut length)?;
-    stream.take(u32::from_be_bytes(length).min(ANSWER_BYTES_MAX).into()).read_to_end(&mut answer)?;
-    match decode_response(key, VERSION, answer.into()) {
-        Ok((_, Response::DescribeCluster(answer)))
+    let call = call_once(&platform, controller.clone(), security.clone(), request.into());
+    match platform.clock().timeout(ANSWER_WITHIN, call).await.map_err(|error| error.to_string())?? {
+        Response::DescribeCluster(answer)
             if answer.error == ErrorCode::None && !answer.brokers.is_empty() =>
         {
             let voters = answer.brokers.into_iter().map(|voter| (voter.id, voter.endpoint)).collect();
             Ok(Quorum { cluster_id: answer.cluster_id, voters })
         }
-        _ => Err(io::Error::other("not a controller listener")),
+        Response::DescribeCluster(answer) if answer.error.is_denial() => {
+            Err("this node's user may not alter the cluster; add it to `super.users`".to_owned())
+        }
+        _ => Err("not a controller listener".to_owned()),
     }
 }

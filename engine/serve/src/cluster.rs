@@ -8,10 +8,12 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use tribunal_engine::broker::BrokerSettings;
 use tribunal_engine::config::BrokerConfig;
 use tribunal_engine::controller::ControllerSettings;
+use tribunal_engine::driver::ProcessSecurity;
 use tribunal_engine::driver::real::{
     DataDirectory, Identity, META, OpenError, Role, incarnation, listen, seed,
 };
@@ -22,6 +24,7 @@ use tribunal_engine::variant::ProtocolVariant;
 use super::controllers;
 use super::members::{self, Member, Process, ServeError};
 use super::properties::{Given, Origin, Problem, ServerProperties};
+use super::secure::{self, SecurePlan};
 use super::settings;
 
 /// Everything listens here, and clients are told so literally: `localhost` may be another address (`::1`).
@@ -75,6 +78,7 @@ pub struct ClusterPlan {
     config: BrokerConfig,
     /// Brokers are assigned to these in turn. Empty if they have no racks.
     racks: Vec<String>,
+    secure: Option<SecurePlan>,
 }
 
 impl ClusterPlan {
@@ -123,13 +127,29 @@ impl ClusterPlan {
         }
         match settings::broker_config(&properties) {
             Ok(config) if problems.is_empty() => {
-                Ok(ClusterPlan { brokers, controllers, first_port, config, racks: Vec::new() })
+                Ok(ClusterPlan { brokers, controllers, first_port, config, racks: Vec::new(), secure: None })
             }
             outcome => {
                 problems.extend(outcome.err().unwrap_or_default());
                 Err(problems)
             }
         }
+    }
+
+    /// The cluster that `plan` makes of the properties, with TLS, logins and ACLs. Its certificates and users are in `directory`, or else
+    /// with its data.
+    ///
+    /// # Errors
+    /// Those of the security settings, or of `plan`.
+    pub fn secure(
+        directory: Option<PathBuf>,
+        mut properties: ServerProperties,
+        plan: impl FnOnce(ServerProperties) -> Result<ClusterPlan, Vec<Problem>>,
+    ) -> Result<ClusterPlan, Vec<Problem>> {
+        let secure = SecurePlan::new(directory, &mut properties)?;
+        let mut plan = plan(properties)?;
+        plan.config.of_process.extend(secure.settings.clone());
+        Ok(ClusterPlan { secure: Some(secure), ..plan })
     }
 
     /// Assigns the brokers to these racks in turn, starting with broker 1 and the first rack. A rack may be named twice.
@@ -176,6 +196,22 @@ impl ClusterPlan {
             let port = listener.local_addr().map_err(ServeError::System)?.port();
             endpoints.push((Endpoint::new(LOOPBACK, port), listener));
         }
+        let (mut config, mut security) = (self.config.clone(), ProcessSecurity::default());
+        if let Some(secure) = &self.secure {
+            let (secured, of_process, access) = secure.open(&root).map_err(ServeError::System)?;
+            (open.secured, security, config.access) = (Some(secured), of_process, Some(Arc::new(access)));
+        } else if root.join(secure::DIRECTORY).is_dir() {
+            return Err(ServeError::WasSecure { path: root.join(secure::DIRECTORY).display().to_string() });
+        }
+        let plan = ClusterPlan { config, ..self.clone() };
+        let protocol = if self.secure.is_some() { secure::PROTOCOL } else { "PLAINTEXT" };
+        let process = |name, role, listener| Process {
+            name,
+            role,
+            listener,
+            others: Vec::new(),
+            security: security.clone(),
+        };
         let mut controllers = endpoints.split_off(usize::from(self.brokers)).into_iter();
         let voters: BTreeMap<NodeId, Endpoint> = (1..)
             .map(NodeId)
@@ -188,23 +224,23 @@ impl ClusterPlan {
             let directory = DataDirectory::open(&broker_folder(&root, id), &identity)?;
             let mut processes = Vec::new();
             if let Some((endpoint, listener)) = controllers.next() {
-                let role = self.controller(&identity, directory.voter_id()?, endpoint, &voters, &mut rng);
-                processes.push(Process {
-                    name: format!("controller-{id}"),
-                    role,
-                    listener,
-                    others: Vec::new(),
-                });
+                let role = plan.controller(&identity, directory.voter_id()?, endpoint, &voters, &mut rng);
+                processes.push(process(format!("controller-{id}"), role, listener));
             }
             let roles = if id <= count { "broker,controller" } else { "broker" };
-            let mut role = self.broker(node, &cluster_id, endpoint.clone(), &voters, &mut rng);
+            let mut role = plan.broker(node, &cluster_id, endpoint.clone(), &voters, &mut rng);
             if let Role::Broker { settings: of_broker, .. } = &mut role {
                 of_broker.rack = racks.next().cloned();
                 let passed_over = &of_broker.config.of_process;
-                of_broker.config.of_process =
-                    settings::of_process(passed_over, &broker_folder(&root, id), &endpoint, &endpoint, roles);
+                of_broker.config.of_process = settings::of_process(
+                    passed_over,
+                    &broker_folder(&root, id),
+                    &endpoint,
+                    &endpoint,
+                    (roles, protocol),
+                );
             }
-            processes.push(Process { name: format!("broker-{id}"), role, listener, others: Vec::new() });
+            processes.push(process(format!("broker-{id}"), role, listener));
             open.members.push(Member { directory, processes });
         }
         controllers::write_down(&root, count)?;

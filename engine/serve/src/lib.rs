@@ -21,6 +21,8 @@ mod properties;
 mod providers;
 mod replaced;
 mod running;
+mod secure;
+mod security;
 mod settings;
 
 pub use cluster::{ClusterPlan, Data};
@@ -31,3 +33,4 @@ pub use memory::use_small_pages;
 pub use node_file::NodePlan;
 pub use properties::{Given, Origin, Problem, ServerProperties};
 pub use running::{Ending, Running, Wake};
+pub use secure::Secured;

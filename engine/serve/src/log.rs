@@ -3,7 +3,7 @@
 //! Changes of the cluster and records that a replica gives up are `info`, other changes of replicas `debug`, every batch and
 //! watermark `trace`. What a person should look at is `warn` or `error`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::{fmt, io};
 
@@ -69,9 +69,10 @@ pub fn hear() -> EventListener {
 #[must_use]
 pub fn hear_at(bootstrap: &[Endpoint]) -> EventListener {
     let broker = bootstrap.first().map_or_else(|| "HOST:PORT".to_owned(), ToString::to_string);
-    let roles = Mutex::new(BTreeMap::new());
+    let (roles, denials) = (Mutex::new(BTreeMap::new()), Mutex::new(BTreeSet::new()));
     Arc::new(move |name, fact| match fact {
         Ok(event) if is_repeated(&roles, name, event) => debug!("{name}: {event}"),
+        Ok(Event::Denied { what }) if is_known(&denials, what) => debug!("{name}: {what}"),
         Ok(event) => write(name, event, &broker),
         Err(trouble) => error!("{name}: {trouble}"),
     })
@@ -86,6 +87,16 @@ fn is_repeated(roles: &Mutex<BTreeMap<String, String>>, name: &str, event: &Even
     let said = event.to_string();
     let mut roles = roles.lock().unwrap_or_else(PoisonError::into_inner);
     roles.insert(name.to_owned(), said.clone()).is_some_and(|before| before == said)
+}
+
+/// Whether a denial is among the latest ones. A client may ask again many times a second.
+fn is_known(denials: &Mutex<BTreeSet<String>>, what: &str) -> bool {
+    const KEPT: usize = 1000;
+    let mut denials = denials.lock().unwrap_or_else(PoisonError::into_inner);
+    if denials.len() >= KEPT {
+        denials.clear();
+    }
+    !denials.insert(what.to_owned())
 }
 
 /// Why partitions have no leader, and what to do.
@@ -297,6 +308,8 @@ fn write(name: &str, event: &Event, broker: &str) {
         Event::ConnectionClosed { reason, .. } if [STARTING, STOPPING].contains(&reason.as_str()) => {
             debug!("{name}: {event}");
         }
+        Event::PeerRefused { .. } => error!("{name}: {event}"),
+        Event::Denied { .. } => info!("{name}: {event}"),
         Event::RecoveryCut { .. } | Event::ConnectionClosed { .. } => warn!("{name}: {event}"),
         // Some of them may have been acknowledged, with acks=1 or before an unclean election, and nothing else tells of that.
         Event::Truncated { partition, from, to, .. } => info!(

@@ -7,9 +7,12 @@ use std::path::PathBuf;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use tribunal_engine::driver::ProcessSecurity;
 use tribunal_engine::driver::real::{DataDirectory, OpenError, Role};
 use tribunal_engine::id::Endpoint;
 use tribunal_engine::rng::Rng;
+
+use super::secure::Secured;
 
 fn controllers(count: u16) -> String {
     format!("{count} controller{}", if count == 1 { "" } else { "s" })
@@ -86,6 +89,14 @@ pub enum ServeError {
         /// The folder of the metadata log.
         folder: String,
     },
+    /// Its data would be open to everybody.
+    #[error(
+        "this cluster was started with --secure; pass it again, or delete {path} to run without TLS, logins and ACLs"
+    )]
+    WasSecure {
+        /// The directory of its certificates and users.
+        path: String,
+    },
     /// Fewer files may be open than the processes need to start.
     #[error(
         "only {limit} files may be open, but at least {needed} are needed; raise the limit (`ulimit -n`)"
@@ -112,6 +123,8 @@ pub struct Process {
     pub listener: TcpListener,
     /// The sockets of a broker's other listeners, with their advertised addresses.
     pub others: Vec<(Endpoint, TcpListener)>,
+    /// TLS and SASL.
+    pub security: ProcessSecurity,
 }
 
 /// One node: its directory and the processes that share it.
@@ -130,13 +143,15 @@ pub struct Open {
     pub members: Vec<Member>,
     /// The first listener in the file of a single broker. It may not be the one that brokers use.
     pub(super) first_listener: Option<Endpoint>,
+    /// With `--secure`.
+    pub secured: Option<Secured>,
     /// Removed when it is over.
     temporary: Temporary,
 }
 
 impl Open {
     pub(super) fn new(temporary: Option<PathBuf>) -> Open {
-        Open { members: Vec::new(), first_listener: None, temporary: Temporary(temporary) }
+        Open { members: Vec::new(), first_listener: None, secured: None, temporary: Temporary(temporary) }
     }
 
     /// Where clients may ask first: every broker.

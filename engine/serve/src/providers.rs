@@ -10,13 +10,18 @@ use super::properties::{Problem, ServerProperties};
 
 /// Puts the values in. Only settings of the engine and those in `of_process` get theirs: the others may be secrets, or name files of another machine.
 pub(super) fn resolve(properties: &mut ServerProperties, of_process: &[&str]) -> Result<(), Vec<Problem>> {
+    resolve_where(properties, |name| {
+        key(Scope::Broker, name).is_some() || in_millis(name, "").is_some() || of_process.contains(&name)
+    })
+}
+
+pub(super) fn resolve_where(
+    properties: &mut ServerProperties,
+    is_used: impl Fn(&str) -> bool,
+) -> Result<(), Vec<Problem>> {
     let written = properties.clone();
     let mut problems = Vec::new();
-    for (name, given) in written.iter() {
-        if key(Scope::Broker, name).is_none() && in_millis(name, "").is_none() && !of_process.contains(&name)
-        {
-            continue;
-        }
+    for (name, given) in written.iter().filter(|(name, _)| is_used(name)) {
         match resolved(&written, &given.value) {
             Ok(value) => properties.replace(name, value),
             Err(why) => {

@@ -191,12 +191,12 @@ impl Running {
             let path = member.directory.path().to_owned();
             let mut names = Vec::new();
             for process in member.processes {
-                let members::Process { name, role, listener, others } = process;
+                let members::Process { name, role, listener, others, security } = process;
                 let waker = waker.clone();
                 // Whoever does not listen any more does not want to know.
                 let tell = Arc::new(move |report| drop(waker.send(Wake::Report(report))));
                 let settings =
-                    ProcessSettings { name: name.clone(), role, listener, directory: path.clone() };
+                    ProcessSettings { name: name.clone(), role, listener, security, directory: path.clone() };
                 let started = Process::start(settings, others, on_event.clone(), tell, publish.cloned())
                     .map_err(ServeError::System);
                 match started {

@@ -2,6 +2,7 @@
 
 use std::net::{Ipv6Addr, ToSocketAddrs as _};
 use std::path::Path;
+use std::sync::Arc;
 
 use tracing::level_filters::LevelFilter;
 use tracing::{info, warn};
@@ -16,6 +17,7 @@ use tribunal_engine::config::{BrokerConfig, ConfigError, KEYS, Properties, Scope
 use tribunal_engine::id::Endpoint;
 
 use super::properties::{Given, Origin, Problem, ServerProperties};
+use super::security::AUTHORIZER;
 
 /// Settings of a process rather than of its protocol; `node_file` reads them.
 pub(super) const PROCESS_KEYS: &[&str] = &[
@@ -96,7 +98,9 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
         problems.push(Problem::new(&origin(properties, refusal.name), refusal.why).help(AS_IN_KAFKA));
     }
     match BrokerConfig::from_properties(&read) {
-        Ok(config) if problems.is_empty() => Ok(BrokerConfig { of_process: passed_over, ..config }),
+        Ok(config) if problems.is_empty() => {
+            Ok(BrokerConfig { of_process: passed_over, access: Some(Arc::default()), ..config })
+        }
         outcome => {
             let errors = outcome.err().unwrap_or_default();
             problems.extend(errors.iter().map(|error| problem(properties, error)));
@@ -147,12 +151,12 @@ pub(super) fn of_process(
     directory: &Path,
     listening: &Endpoint,
     advertised: &Endpoint,
-    roles: &str,
+    (roles, listener): (&str, &str),
 ) -> Properties {
     let shown = [
         ("log.dirs", std::path::absolute(directory).as_deref().unwrap_or(directory).display().to_string()),
-        ("listeners", format!("PLAINTEXT://{listening}")),
-        ("advertised.listeners", format!("PLAINTEXT://{advertised}")),
+        ("listeners", format!("{listener}://{listening}")),
+        ("advertised.listeners", format!("{listener}://{advertised}")),
         ("process.roles", roles.to_owned()),
         // The level of the log under the name of Kafka's logger for everything.
         ("root", LevelFilter::current().to_string().to_uppercase()),
@@ -179,6 +183,9 @@ fn problem(properties: &ServerProperties, error: &ConfigError) -> Problem {
         ConfigError::Unknown { .. } if name == "broker.rack" => problem.help(
             "this is a per-node setting; use --racks a,b,c, or put it in a file for `tribunal serve --node ID --config FILE`",
         ),
+        ConfigError::Unknown { .. } if name == AUTHORIZER => {
+            problem.help("add --secure, or put it in a file for `tribunal serve --node ID --config FILE`")
+        }
         ConfigError::Unknown { .. } if PROCESS_KEYS.contains(&name.as_str()) => problem.help(
             "this is a per-node setting; put it in a file for `tribunal serve --node ID --config FILE`",
         ),

@@ -1,6 +1,6 @@
 //! What only the controller can do, asked of a broker: one path for all of it (KIP-590).
 //!
-//! The request goes to the controller as it is, its answer back as it is. If the controller is not the active one any more, or does
+//! The request goes to the controller as it is, or in an envelope if the node has any security setting. If the controller is not the active one any more, or does
 //! not answer, the broker asks again until it finds one that does, as Kafka's does: clients see no change of the controller. So a
 //! controller may get a request twice, if it dies between the deed and the answer. A request that nobody answers is answered with
 //! REQUEST_TIMED_OUT for everything it names.
@@ -12,6 +12,7 @@ use std::hint::cold_path;
 
 use super::query::with_loggers;
 use super::{Broker, Call};
+use crate::access::envelope;
 use crate::error::ErrorCode;
 use crate::id::ConnectionId;
 use crate::machine::{CallError, Effect, Effects, Lane, RequestContext, Wakeup};
@@ -94,7 +95,10 @@ impl Broker {
         cold_path();
         self.forwarding.pause_until = None;
         (self.forwarding.is_sent, self.forwarding.asker) = (true, Some(forwarded.context.connection));
-        let request = forwarded.request.clone();
+        let request = match self.settings.config.access.as_ref().is_some_and(|access| access.names_clients) {
+            true => envelope::wrap(&forwarded.context, &forwarded.request),
+            false => forwarded.request.clone(),
+        };
         let timeout = self.settings.config.controller_socket_timeout;
         let call = Call::Forward(Box::new(forwarded));
         self.call(self.controller(), Lane::Forwarding, call, request, timeout, effects);
@@ -110,6 +114,10 @@ impl Broker {
     ) {
         self.forwarding.is_sent = false;
         let is_wanted = self.forwarding.asker.take().is_some();
+        let outcome = match outcome {
+            Ok(Response::Envelope(response)) => envelope::open_response(&forwarded.request, response),
+            other => other,
+        };
         let asks_again = match &outcome {
             Ok(response) => is_of_standby(&forwarded.request, response),
             Err(CallError::Unreachable | CallError::Disconnected | CallError::TimedOut) => true,

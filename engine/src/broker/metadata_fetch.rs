@@ -172,6 +172,8 @@ impl Broker {
                     touched.extend(self.replicas.of_topic(name).cloned());
                 }
                 MetadataRecord::Config { .. } | MetadataRecord::Feature { .. } => configs_changed = true,
+                // A consumer may have lost its right to a partition that is idle in its session.
+                MetadataRecord::Acl { .. } => self.replicas.wake_all(),
                 _ => {}
             }
             brokers_changed |= matches!(

@@ -59,6 +59,7 @@ pub use self::coordinator::partition_of_group;
 pub use self::lost_logs::LostLogs;
 pub use self::metadata_noted::{UnfitMetadata, read_committed_metadata};
 pub use self::whole_logs::WholeLogs;
+use crate::access::Guard;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::error::ErrorCode;
@@ -68,7 +69,7 @@ use crate::log::{LogCompletion, LogIo, PartitionLog, RecoveryPoints, Turn, stray
 use crate::machine::{
     CallError, CallToken, Effect, Effects, Input, Lane, Machine, Preparation, RequestContext, Wakeup,
 };
-use crate::message::{Listener, Request, Response, TopicIds, first_by_id};
+use crate::message::{Listener, Request, Response, ScramCredentials, TopicIds, first_by_id};
 use crate::metadata::{MetadataImage, PartitionImage, TopicImage};
 use crate::offset::Offset;
 use crate::replica::{Replica, ReplicaSettings, Role};
@@ -308,6 +309,10 @@ impl Broker {
         self.lifecycle.has_registered
     }
 
+    fn guard(&self) -> Guard<'_> {
+        Guard::of_broker(&self.settings.config, &self.image)
+    }
+
     fn on_request(
         &mut self,
         now: Now,
@@ -328,6 +333,12 @@ impl Broker {
             let name_of = |id| self.image.topic_by_id(id).map(|topic| topic.name.clone());
             let all = self.image.topics().iter().map(|(name, topic)| (name, topic.id));
             context.topic_ids = Some(Arc::new(TopicIds::replace(&mut request, name_of, all)));
+        }
+        if self.settings.config.authorizer().is_some()
+            && !self.guard().admits(&mut context, &mut request, effects)
+        {
+            self.checked_ahead = produce::CheckedAhead::default();
+            return;
         }
         match request {
             Request::Produce(request) => {
@@ -352,6 +363,7 @@ impl Broker {
             Request::ApiVersions(request) => {
                 let reached = Reached {
                     listener: Listener::Broker,
+                    has_security: self.settings.config.access.is_some(),
                     node: self.settings.node,
                     cluster_id: &self.settings.cluster_id,
                     metadata: self.metadata_fetch.applied().unwrap_or(Offset::NONE),
@@ -376,20 +388,7 @@ impl Broker {
             Request::IncrementalAlterConfigs(request) if query::names_loggers(&request) => {
                 self.alter_with_loggers(now, context, request, effects);
             }
-            Request::CreateTopics(_)
-            | Request::DeleteTopics(_)
-            | Request::CreatePartitions(_)
-            | Request::ElectLeaders(_)
-            | Request::AlterPartitionReassignments(_)
-            | Request::ListPartitionReassignments(_)
-            | Request::AlterConfigs(_)
-            | Request::IncrementalAlterConfigs(_)
-            | Request::AlterClientQuotas(_)
-            | Request::UpdateFeatures(_)
-            | Request::UnregisterBroker(_)
-            | Request::AddRaftVoter(_)
-            | Request::RemoveRaftVoter(_)
-            | Request::DescribeQuorum(_) => self.forward(now, context, request, effects),
+            request if request.key().is_forwarded() => self.forward(now, context, request, effects),
             Request::FindCoordinator(_)
             | Request::JoinGroup(_)
             | Request::SyncGroup(_)
@@ -736,6 +735,7 @@ impl Machine for Broker {
     fn step(&mut self, now: Now, input: Input, effects: &mut Effects) {
         if self.shutdown.is_closed() {
             self.step_closed(now, input, effects);
+            self.guard().filter(effects);
             return self.readdress(effects);
         }
         self.look_at_throttles(now.mono);
@@ -771,6 +771,7 @@ impl Machine for Broker {
         self.maintain(now, effects);
         self.clean(now, effects);
         self.replicate(now, effects);
+        self.guard().filter(effects);
         self.readdress(effects);
     }
 
@@ -831,6 +832,10 @@ impl Machine for Broker {
     ) -> Option<Preparation<Broker>> {
         let Request::Produce(request) = request else { return None };
         self.checks_ahead(request, context.api_version, now.wall)
+    }
+
+    fn scram_credentials(&self) -> Option<&ScramCredentials> {
+        self.metadata_fetch.published.then(|| self.image.scram_credentials())
     }
 
     fn invariants(&self) {

@@ -21,9 +21,6 @@ use crate::metadata::quota_kind::{CLIENT_ID, IP, USER};
 use crate::metadata::{MetadataImage, QuotaEntity};
 use crate::time::{Duration, Instant};
 
-/// Nobody has to say who he is.
-const ANONYMOUS: &str = "ANONYMOUS";
-
 /// What is limited.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Quota {
@@ -49,7 +46,7 @@ pub(super) struct Quotas {
 }
 
 /// The quota that counts for a client, and with whom it shares it.
-fn quota_of(image: &MetadataImage, quota: Quota, client: &str) -> Option<(QuotaEntity, f64)> {
+fn quota_of(image: &MetadataImage, quota: Quota, (user, client): (&str, &str)) -> Option<(QuotaEntity, f64)> {
     let set = image.client_quotas();
     if set.is_empty() {
         return None;
@@ -58,7 +55,7 @@ fn quota_of(image: &MetadataImage, quota: Quota, client: &str) -> Option<(QuotaE
         let part = |kind: &str, name: Option<Option<&str>>| Some((kind.to_owned(), name?.map(str::to_owned)));
         [part(USER, user), part(CLIENT_ID, client)].into_iter().flatten().collect()
     };
-    let (user, client) = (Some(Some(ANONYMOUS)), Some(Some(client)));
+    let (user, client) = (Some(Some(user)), Some(Some(client)));
     let every = Some(None);
     // The first that is set counts. Where it is for all, each has his own.
     let levels = [
@@ -91,7 +88,7 @@ impl Broker {
         request: &ProduceRequest,
         effects: &mut Effects,
     ) {
-        let client = context.client_id.as_deref().unwrap_or_default();
+        let client = (context.user(), context.client_id.as_deref().unwrap_or_default());
         let Some((shared, limit)) = quota_of(&self.image, Quota::Written, client) else { return };
         let windows = self.quota_windows();
         let records = request.partitions.iter().filter_map(|part| part.records.as_ref());
@@ -103,7 +100,7 @@ impl Broker {
 
     /// The most that a consumer may read at once.
     pub(super) fn readable_at_once(&self, context: &RequestContext) -> usize {
-        let client = context.client_id.as_deref().unwrap_or_default();
+        let client = (context.user(), context.client_id.as_deref().unwrap_or_default());
         let windows = self.quota_windows();
         quota_of(&self.image, Quota::Read, client).map_or(usize::MAX, |(_, limit)| {
             let time = windows.whole().as_secs_f64() - windows.length.as_secs_f64();
@@ -119,7 +116,7 @@ impl Broker {
         bytes: usize,
         effects: &mut Effects,
     ) -> bool {
-        let client = context.client_id.as_deref().unwrap_or_default();
+        let client = (context.user(), context.client_id.as_deref().unwrap_or_default());
         let Some((shared, limit)) = quota_of(&self.image, Quota::Read, client) else { return true };
         let (windows, bytes) = (self.quota_windows(), bytes as u64);
         let meter = self.quotas.meter(now, Quota::Read, shared, windows);
@@ -245,17 +242,19 @@ mod tests {
             (&[(CLIENT_ID, Some("shop"))], 2.0),
             (&[(USER, None), (CLIENT_ID, Some("till"))], 3.0),
         ]);
-        let of = |client| quota_of(&image, Quota::Written, client).map(|(_, limit)| limit);
+        let of = |client| quota_of(&image, Quota::Written, ("ann", client)).map(|(_, limit)| limit);
         assert_eq!([of("bank"), of("shop"), of("till")], [Some(1.0), Some(2.0), Some(3.0)]);
-        assert_eq!(quota_of(&image, Quota::Read, "shop"), None);
+        assert_eq!(quota_of(&image, Quota::Read, ("ann", "shop")), None);
     }
 
     #[test]
     fn clients_of_one_user_share_his_quota_and_others_have_their_own() {
-        let of =
-            |image: &MetadataImage, client| quota_of(image, Quota::Written, client).map(|(shared, _)| shared);
-        let user = image(&[(&[(USER, Some(ANONYMOUS))], 1.0)]);
+        let of = |image: &MetadataImage, client| {
+            quota_of(image, Quota::Written, ("ann", client)).map(|(shared, _)| shared)
+        };
+        let user = image(&[(&[(USER, Some("ann"))], 1.0)]);
         assert_eq!(of(&user, "shop"), of(&user, "till"));
+        assert_eq!(quota_of(&user, Quota::Written, ("bob", "shop")), None);
         let each = image(&[(&[(CLIENT_ID, None)], 1.0)]);
         assert_ne!(of(&each, "shop"), of(&each, "till"));
     }

@@ -203,7 +203,7 @@ mod real {
     use super::{Kafka, SecurityError};
     use crate::config::properties;
     use crate::config::text::Text;
-    use crate::driver::real::{FileDisk, FileLimit, LocalSpawner, RealPlatform, TcpNetwork, seed};
+    use crate::driver::real::{FileLimit, RealPlatform, seed};
     use crate::id::{Endpoint, EndpointError};
     use crate::rng::Rng;
 
@@ -216,10 +216,7 @@ mod real {
         #[expect(clippy::disallowed_methods, reason = "these clients are real")]
         pub fn connect(bootstrap_servers: &str) -> Result<Kafka<RealPlatform>, EndpointError> {
             let bootstrap: Result<Vec<Endpoint>, _> = bootstrap_servers.split(',').map(str::parse).collect();
-            // Clients write no files.
-            let disk = FileDisk::new(Path::new("."), |_| ());
-            let platform = RealPlatform::new(TcpNetwork::default(), disk, LocalSpawner::default());
-            Ok(Kafka::on(platform, bootstrap?, Rng::from_seed(seed())))
+            Ok(Kafka::on(RealPlatform::of_client(), bootstrap?, Rng::from_seed(seed())))
         }
 
         /// [`Kafka::secured`] with the settings of a `client.properties` file.

@@ -4,6 +4,7 @@
 //! typed structs ([`BrokerConfig`], [`TopicConfig`], [`ProducerConfig`], [`ConsumerConfig`]) are read out of it,
 //! so a default stands in one place. A key that is not in the table is an error, never ignored.
 
+pub mod access;
 mod addresses;
 mod client_keys;
 mod described;

@@ -1,5 +1,8 @@
 //! Settings as typed structs, read out of the table.
 
+use std::sync::Arc;
+
+use super::access::{AccessConfig, Authorizer};
 use super::addresses::AddressLimits;
 use super::group::GroupConfig;
 use super::key::{BY_DURATION, java_duration};
@@ -181,9 +184,18 @@ pub struct BrokerConfig {
     pub of_process: Properties,
     /// `advertised.listeners` by name, without the one that brokers use among themselves.
     pub other_listeners: Listeners,
+    /// Only a served node has it.
+    pub access: Option<Arc<AccessConfig>>,
 }
 
 impl BrokerConfig {
+    /// None if everybody may do everything.
+    #[inline]
+    #[must_use]
+    pub fn authorizer(&self) -> Option<&Authorizer> {
+        self.access.as_ref()?.authorizer.as_ref()
+    }
+
     /// `unclean.leader.election.interval.ms`. It is no field, because programs name all fields when they build this struct.
     pub(crate) fn unclean_leader_election_interval(&self) -> Duration {
         self.millis("unclean.leader.election.interval.ms")
@@ -227,6 +239,7 @@ impl BrokerConfig {
         BrokerConfig {
             of_process: self.of_process.clone(),
             other_listeners: self.other_listeners.clone(),
+            access: self.access.clone(),
             ..changed
         }
     }
@@ -296,6 +309,7 @@ impl BrokerConfig {
             given: given.clone(),
             of_process: Properties::new(),
             other_listeners: Listeners::new(),
+            access: None,
         })
     }
 }

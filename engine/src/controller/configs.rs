@@ -12,6 +12,7 @@ use super::own_settings::{check_client_metrics, check_group, check_topic};
 use super::{Controller, Decision, Refusal};
 use crate::config::kafka::{Change, setting};
 use crate::config::refusals::refusals;
+use crate::config::secrets::{HIDDEN, is_secret};
 use crate::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
 use crate::config::unbuilt::{has_no_meaning, is_missed};
 use crate::config::{BrokerConfig, ConfigError, Properties, Scope, check, key};
@@ -235,6 +236,10 @@ impl Controller {
                 let problem = format!("`{name}` cannot be changed while the broker runs");
                 return Err((ErrorCode::InvalidRequest, problem));
             }
+            None if name.starts_with("listener.name.") && *operation != ConfigOperation::Delete => {
+                let problem = format!("`{name}` cannot be changed while the broker runs");
+                return Err((ErrorCode::InvalidRequest, problem));
+            }
             Some(_) | None => {}
         }
         if name == MIN_INSYNC_REPLICAS && self.keeps_elr() {
@@ -274,7 +279,8 @@ impl Controller {
         if scope == Scope::Broker && THREADS.contains(&name.as_str()) {
             self.check_threads(resource, name, &value)?;
         }
-        Ok(Some(value))
+        // Nothing here uses a plugin's secret, and no response shows it.
+        Ok(Some(if known.is_none() && is_secret(name) { HIDDEN.to_owned() } else { value }))
     }
 
     /// Whether so many threads are neither less than half nor more than twice as many as there are now.

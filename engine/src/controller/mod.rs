@@ -9,6 +9,7 @@
 //!
 //! Not here: the quorum's elections ([`crate::quorum`]).
 
+mod admission;
 mod alter_partition;
 mod awaited;
 mod balance;
@@ -35,13 +36,14 @@ mod voters;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::access::{acls, credentials, out_of_turn};
 use crate::config::{BrokerConfig, Properties, TopicConfig};
 use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::error::ErrorCode;
 use crate::event::{ElectionReason, Event};
 use crate::id::{DirectoryId, Endpoint, NodeId, TopicPartition};
 use crate::machine::{Effect, Effects, Input, Machine, RequestContext, Wakeup};
-use crate::message::{Listener, Request, Response, refusal};
+use crate::message::{Listener, Request, Response, ScramCredentials, refusal};
 use crate::metadata::described::Described;
 use crate::metadata::{MetadataImage, MetadataRecord, PartitionChange, PartitionImage, Unfit};
 use crate::offset::Offset;
@@ -68,6 +70,12 @@ impl Decision {
     /// A reply that needs nothing to be committed.
     fn reply(response: impl Into<Response>) -> Decision {
         Decision { records: Vec::new(), response: response.into() }
+    }
+}
+
+impl<R: Into<Response>> From<(Vec<MetadataRecord>, R)> for Decision {
+    fn from((records, response): (Vec<MetadataRecord>, R)) -> Decision {
+        Decision { records, response: response.into() }
     }
 }
 
@@ -144,6 +152,8 @@ pub struct Controller {
     topic_defaults: RefCell<Option<(Vec<Properties>, TopicConfig)>>,
     /// Unclean elections that were committed while it was active.
     unclean_elections: Cell<u64>,
+    /// It has had all committed records since its start, and so knows the ACLs.
+    has_metadata: bool,
     started: bool,
     stopping: bool,
     /// The committed record that cannot be applied, and why.
@@ -169,6 +179,7 @@ impl Controller {
             unclean_at: Instant::START,
             topic_defaults: RefCell::default(),
             unclean_elections: Cell::new(0),
+            has_metadata: false,
             started: false,
             stopping: false,
             unfit: None,
@@ -204,6 +215,7 @@ impl Controller {
             Request::ApiVersions(request) => {
                 let reached = Reached {
                     listener: Listener::Controller,
+                    has_security: self.settings.config.access.is_some(),
                     node: self.settings.node,
                     cluster_id: &self.settings.cluster_id,
                     metadata: self.quorum.high_watermark(),
@@ -221,6 +233,13 @@ impl Controller {
                 file.insert("node.id".to_owned(), node.to_string());
                 let described = Described { node, image: &self.committed, file };
                 return effects.respond(&context, described.describe(&request).into());
+            }
+            Request::DescribeAcls(request) => {
+                let described = acls::describe(&self.settings.config, self.committed.acls(), &request.filter);
+                return effects.respond(&context, described.into());
+            }
+            request if let Some(response) = out_of_turn(&request) => {
+                return effects.respond(&context, response);
             }
             request => request,
         };
@@ -253,6 +272,13 @@ impl Controller {
             Request::AlterConfigs(request) => self.decide_alter_configs(&request),
             Request::IncrementalAlterConfigs(request) => self.decide_incremental_alter_configs(&request),
             Request::AlterClientQuotas(request) => self.decide_alter_client_quotas(&request),
+            Request::CreateAcls(request) => {
+                acls::create(&self.settings.config, self.image.acls(), &request).into()
+            }
+            Request::DeleteAcls(request) => {
+                acls::delete(&self.settings.config, self.image.acls(), &request).into()
+            }
+            Request::AlterUserScramCredentials(request) => credentials::alter(&self.image, &request).into(),
             Request::UpdateFeatures(request) => self.decide_update_features(&request),
             Request::UnregisterBroker(request) => self.decide_unregister(request.broker),
             Request::AddRaftVoter(request) => self.refuse_voter(&request),
@@ -338,7 +364,9 @@ impl Controller {
             self.sessions_at = now.mono;
             self.unclean_at = now.mono.after(self.settings.config.unclean_leader_election_interval());
             self.fix_min_insync_replicas(now, effects);
+            self.apply(now, &credentials::initial(&self.settings.config, &self.image), effects);
         }
+        self.has_metadata = self.has_metadata || self.quorum.is_relied_on();
         self.release(effects);
     }
 
@@ -444,7 +472,9 @@ impl Machine for Controller {
         }
         match input {
             Input::Request { context, request } => {
-                if let Some((context, request)) = self.quorum.on_request(now, context, request, effects) {
+                if let Some((context, request)) = self.admit(context, request, effects)
+                    && let Some((context, request)) = self.quorum.on_request(now, context, request, effects)
+                {
                     self.on_request(now, context, request, effects);
                 }
             }
@@ -457,16 +487,16 @@ impl Machine for Controller {
             }
             Input::Tick => {}
         }
-        if self.has_failed() {
-            return;
+        if !self.has_failed() {
+            self.quorum.tick(now, effects);
+            self.follow_quorum(now, effects);
+            if self.active.is_some() {
+                self.expire_sessions(now, effects);
+                self.maybe_balance(now, effects);
+                self.maybe_elect_uncleanly(now, effects);
+            }
         }
-        self.quorum.tick(now, effects);
-        self.follow_quorum(now, effects);
-        if self.active.is_some() {
-            self.expire_sessions(now, effects);
-            self.maybe_balance(now, effects);
-            self.maybe_elect_uncleanly(now, effects);
-        }
+        self.finish_responses(effects);
     }
 
     fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
@@ -481,6 +511,10 @@ impl Machine for Controller {
     fn may_stop(&self) -> bool {
         let is_done = !self.quorum.is_telling() && !self.quorum.is_noting();
         (self.stopping && is_done) || self.has_failed()
+    }
+
+    fn scram_credentials(&self) -> Option<&ScramCredentials> {
+        self.has_metadata.then(|| self.committed.scram_credentials())
     }
 
     fn invariants(&self) {

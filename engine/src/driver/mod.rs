@@ -16,12 +16,14 @@ mod intercept;
 mod limits;
 mod mailbox;
 mod node;
+pub(crate) mod opening;
 mod peer;
 pub(crate) mod platform;
 mod preparing;
 #[cfg(feature = "serve")]
 pub mod real;
 mod refusal;
+mod security;
 mod shutdown;
 #[cfg(test)]
 pub(crate) mod test_platform;
@@ -32,6 +34,8 @@ pub use boot::{BootError, start_broker, start_controller};
 pub use intercept::{Interception, Interceptor, Until};
 pub use limits::ConnectionLimits;
 pub use node::{Node, Observer};
+pub use peer::call_once;
 pub use platform::{Clock, Network, Platform, Spawner};
 pub use refusal::refuse;
+pub use security::ProcessSecurity;
 pub use shutdown::ShutdownSignal;

@@ -6,8 +6,10 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 
+use tribunal_security::server::ListenerSecurity;
+
 use super::alarm::Alarm;
-use super::connection::{Answer, Closed, Connection, OpenRequests};
+use super::connection::{Answer, Closed, Connection, Lookup, OpenRequests, encrypted};
 use super::files::Directories;
 use super::gate::Gate;
 use super::intercept::Interceptor;
@@ -86,6 +88,10 @@ pub(super) enum Mail {
     Input { input: Input, bytes: usize },
     /// The oldest request of a connection that waits for its preparation may be ready.
     Prepared { connection: ConnectionId },
+    /// A login needs a credential.
+    Lookup(Lookup),
+    /// A connection to another process was refused, for this cause.
+    Refused(String),
     /// A connection is over; `closed` if we ended it.
     ConnectionClosed { connection: ConnectionId, closed: Option<Closed> },
 }
@@ -225,6 +231,10 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             Some(Mail::Input { input, .. }) if P::Spawner::HAS_THREADS => self.step_or_prepare(input),
             Some(Mail::Input { input, .. }) => self.step(input),
             Some(Mail::Prepared { connection }) => self.step_prepared(connection),
+            Some(Mail::Lookup(lookup)) => lookup.answer(self.machine.scram_credentials()),
+            Some(Mail::Refused(cause)) => {
+                self.observer.note(self.platform.clock().now(), &Event::PeerRefused { cause });
+            }
             Some(Mail::ConnectionClosed { connection, closed }) => self.forget(connection, closed),
             None => {
                 assert!(
@@ -360,7 +370,10 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         let (platform, inbox, name) = (&self.platform, &self.inbox, &self.name);
         self.peers.get_or_insert_with(&(to, lane), || {
             let peer = Peer::new();
-            let conversation = converse(platform.clone(), peer.clone(), inbox.clone(), name.clone());
+            let security =
+                platform.network().security().map(|all| all.of_lane(lane).clone()).unwrap_or_default();
+            let conversation =
+                converse(platform.clone(), peer.clone(), inbox.clone(), name.clone(), security);
             platform.spawner().spawn("peer", conversation);
             peer
         })
@@ -372,6 +385,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             (self.connections.clone(), self.frame_bytes_max, self.listener);
         let (limits, gate, observer) = (self.limits.clone(), self.gate.clone(), self.observer.clone());
         let may_overlap = self.machine.may_overlap();
+        let security =
+            platform.network().security().and_then(|all| all.listeners.get(usize::try_from(number).ok()?));
+        let ListenerSecurity { tls, sasl } = security.cloned().unwrap_or_default();
         let accept = async move {
             let mut next = number << ConnectionId::COUNT_BITS;
             // Whoever is turned away comes again at once: said once for each address.
@@ -398,22 +414,37 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 let id = ConnectionId(next);
                 let answers = Mailbox::new();
                 connections.add(id, answers.clone(), address);
-                let inbox = inbox.clone();
-                let connection: Connection<P::Network, P::Clock> = Connection {
+                let (own_inbox, alarm) = (inbox.clone(), Alarm::new(platform.clock().clone()));
+                let (gate, interceptor, sasl, idle_max) =
+                    (gate.clone(), observer.interceptor(), sasl.clone(), limits.idle_max);
+                let connection = move |stream, access| Connection::<P::Network, P::Clock> {
                     id,
                     stream,
                     address,
-                    inbox,
+                    inbox: own_inbox,
                     answers,
                     listener: kind,
                     frame_bytes_max,
-                    idle_max: limits.idle_max,
-                    alarm: Alarm::new(platform.clock().clone()),
+                    idle_max,
+                    alarm,
                     open: OpenRequests::new(may_overlap),
-                    gate: gate.clone(),
-                    interceptor: observer.interceptor(),
+                    gate,
+                    interceptor,
+                    sasl,
+                    session: None,
+                    access,
                 };
-                platform.spawner().spawn("connection", connection.serve());
+                let Some(tls) = tls.clone().filter(|_| P::Network::ENCRYPTS) else {
+                    platform.spawner().spawn("connection", connection(stream, None).serve());
+                    continue;
+                };
+                let (clock, inbox) = (platform.clock().clone(), inbox.clone());
+                platform.spawner().spawn("connection", async move {
+                    match Box::pin(encrypted::<P::Network>(&clock, stream, &tls)).await {
+                        Ok((stream, access)) => connection(stream, access).serve().await,
+                        Err(closed) => inbox.send(Mail::ConnectionClosed { connection: id, closed }),
+                    }
+                });
             }
         };
         self.platform.spawner().spawn("accept", accept);

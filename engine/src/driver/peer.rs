@@ -11,10 +11,12 @@ use std::task::{Poll, Waker};
 
 use bytes::BytesMut;
 use futures_util::{FutureExt, select_biased};
+use tribunal_security::Security;
 
 use super::alarm::Alarm;
 use super::mailbox::Mailbox;
 use super::node::Mail;
+use super::opening::{ConnectionError, Opened, Opening, Timeouts};
 use super::platform::{Clock, Network, Platform, receive_frame, send_all};
 use crate::id::{CorrelationId, Endpoint};
 use crate::machine::{CallError, CallToken, Input};
@@ -93,10 +95,43 @@ struct Open<S> {
     stream: S,
     received: BytesMut,
     next_correlation: i32,
+    /// Its session ends soon after this, so a new connection takes its place.
+    until: Option<Instant>,
+}
+
+/// How a process introduces itself to another.
+struct Caller {
+    client_id: String,
+    security: Security,
+    /// Why its last connection was refused, if it was.
+    refusal: Option<String>,
+}
+
+/// Sends one request on a connection of its own.
+///
+/// # Errors
+/// Why there is no response, in words for a person.
+pub async fn call_once<P: Platform>(
+    platform: &P,
+    endpoint: Endpoint,
+    security: Security,
+    request: Request,
+) -> Result<Response, String> {
+    let mut caller = Caller { client_id: "tribunal".to_owned(), security, refusal: None };
+    let mut call = Outgoing { endpoint, token: CallToken(0), request, deadline: Instant::START };
+    let outcome = exchange(platform, &mut None, &mut call, &mut caller, &mut BytesMut::new()).await;
+    outcome.map(|(response, _)| response).map_err(|error| caller.refusal.unwrap_or_else(|| error.to_string()))
 }
 
 /// Makes the calls of one conversation, one after the other, for ever.
-pub(super) async fn converse<P: Platform>(platform: P, peer: Peer, inbox: Mailbox<Mail>, client_id: String) {
+pub(super) async fn converse<P: Platform>(
+    platform: P,
+    peer: Peer,
+    inbox: Mailbox<Mail>,
+    client_id: String,
+    security: Security,
+) {
+    let (mut caller, mut told) = (Caller { client_id, security, refusal: None }, None);
     let mut open: Option<Open<<P::Network as Network>::Stream>> = None;
     let mut sent = BytesMut::new();
     let mut alarm = Alarm::new(platform.clock().clone());
@@ -109,7 +144,7 @@ pub(super) async fn converse<P: Platform>(platform: P, peer: Peer, inbox: Mailbo
         }
         let (token, deadline) = (call.token, call.deadline);
         let outcome = {
-            let exchange = pin!(exchange(&platform, &mut open, &mut call, &client_id, &mut sent));
+            let exchange = pin!(exchange(&platform, &mut open, &mut call, &mut caller, &mut sent));
             let mut attempt = pin!(alarm.before(deadline, exchange).fuse());
             let mut gone = pin!(peer.disconnect.requested().fuse());
             select_biased! {
@@ -119,6 +154,11 @@ pub(super) async fn converse<P: Platform>(platform: P, peer: Peer, inbox: Mailbo
         };
         if outcome.is_err() {
             open = None;
+        }
+        // The machine tries again and again, and one message is enough.
+        if caller.refusal != told {
+            told.clone_from(&caller.refusal);
+            told.iter().for_each(|cause| inbox.send(Mail::Refused(cause.clone())));
         }
         let (outcome, bytes) = match outcome {
             Ok((response, bytes)) => (Ok(response), bytes),
@@ -137,14 +177,15 @@ async fn exchange<P: Platform>(
     platform: &P,
     open: &mut Option<Open<<P::Network as Network>::Stream>>,
     call: &mut Outgoing,
-    client_id: &str,
+    caller: &mut Caller,
     sent: &mut BytesMut,
 ) -> Result<(Response, usize), CallError> {
-    if open.as_ref().is_none_or(|open| open.endpoint != call.endpoint) {
+    let is_over = |until: Instant| platform.clock().now().mono >= until;
+    if open.as_ref().is_none_or(|open| open.endpoint != call.endpoint || open.until.is_some_and(is_over)) {
         // On the heap: the rare connect would make the state of every call large.
-        let stream = Box::pin(connect(platform, &call.endpoint)).await?;
+        let (stream, until) = Box::pin(connect(platform, &call.endpoint, caller)).await?;
         let (endpoint, received) = (call.endpoint.clone(), BytesMut::new());
-        *open = Some(Open { endpoint, stream, received, next_correlation: 0 });
+        *open = Some(Open { endpoint, stream, received, next_correlation: 0, until });
     }
     let Some(connection) = open.as_mut() else { return Err(CallError::Unreachable) };
     let key = call.request.key();
@@ -152,7 +193,12 @@ async fn exchange<P: Platform>(
     let correlation = CorrelationId(connection.next_correlation);
     connection.next_correlation = connection.next_correlation.wrapping_add(1);
     sent.clear();
-    wire::encode_own_request(Heading { key, version, correlation }, Some(client_id), &mut call.request, sent);
+    wire::encode_own_request(
+        Heading { key, version, correlation },
+        Some(&caller.client_id),
+        &mut call.request,
+        sent,
+    );
     send_all::<P::Network>(&mut connection.stream, sent).await.map_err(|_| CallError::Disconnected)?;
     let received = receive_frame::<P::Network>(&mut connection.stream, &mut connection.received).await;
     let frame = received.map_err(|_| CallError::Disconnected)?.map_err(|_| CallError::Malformed)?;
@@ -163,10 +209,27 @@ async fn exchange<P: Platform>(
     }
 }
 
+/// A connection, and when it must have logged in again.
 async fn connect<P: Platform>(
     platform: &P,
     endpoint: &Endpoint,
-) -> Result<<P::Network as Network>::Stream, CallError> {
-    let connected = platform.clock().timeout(CONNECT_WITHIN, platform.network().connect(endpoint)).await;
-    connected.flatten().map_err(|_| CallError::Unreachable)
+    Caller { client_id, security, refusal }: &mut Caller,
+) -> Result<(<P::Network as Network>::Stream, Option<Instant>), CallError> {
+    if !P::Network::ENCRYPTS || security.tls().is_none() && security.credentials().is_none() {
+        let connected = platform.clock().timeout(CONNECT_WITHIN, platform.network().connect(endpoint)).await;
+        return connected.flatten().map(|stream| (stream, None)).map_err(|_| CallError::Unreachable);
+    }
+    let timeouts = Timeouts { connect: CONNECT_WITHIN, request: CONNECT_WITHIN };
+    match (Opening { platform, endpoint, client_id, security, timeouts }).open().await {
+        Ok(Opened { stream, next_login, .. }) => {
+            *refusal = None;
+            Ok((stream, next_login))
+        }
+        Err(error) => {
+            if let ConnectionError::Refused(cause) = error {
+                *refusal = Some(cause);
+            }
+            Err(CallError::Unreachable)
+        }
+    }
 }

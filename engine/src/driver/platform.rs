@@ -11,8 +11,10 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, Bytes, BytesMut};
 use futures_util::FutureExt as _;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tribunal_security::server::Acceptor;
 use tribunal_security::tls::Connector;
 
+use super::ProcessSecurity;
 use crate::id::Endpoint;
 use crate::storage::Disk;
 use crate::time::{Duration, Instant, Now};
@@ -64,6 +66,22 @@ pub trait Network: Clone + 'static {
         _host: &str,
     ) -> impl Future<Output = io::Result<Self::Stream>> {
         async { Err(io::ErrorKind::Unsupported.into()) }
+    }
+
+    /// The same for a connection that was accepted, and the user that its certificate names.
+    ///
+    /// # Errors
+    /// As for [`Acceptor::accept`].
+    fn accept_encrypted(
+        _stream: Self::Stream,
+        _tls: &Acceptor,
+    ) -> impl Future<Output = io::Result<(Self::Stream, Option<String>)>> {
+        async { Err(io::ErrorKind::Unsupported.into()) }
+    }
+
+    /// TLS and SASL of the broker or controller that has this network.
+    fn security(&self) -> Option<&ProcessSecurity> {
+        None
     }
 
     /// The other end of a connection that is not encrypted yet; none where nobody has an address.
@@ -149,7 +167,7 @@ pub(crate) fn send_all<N: Network>(
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
         }
-        Poll::Ready(Ok(()))
+        if N::ENCRYPTS { Pin::new(&mut *stream).poll_flush(context) } else { Poll::Ready(Ok(())) }
     })
 }
 

@@ -2,12 +2,8 @@
 
 use super::Interception;
 use crate::error::ErrorCode;
-use crate::id::{ProducerId, TopicId, TopicName, TopicPartition};
-use crate::message::{
-    AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, AddedPartitions, EndTxnResponse, FetchedPartition,
-    InitProducerIdResponse, PartitionsToAdd, ProduceResponse, ProducedPartition, Request, Response,
-    TransactionOutcome, refusal,
-};
+use crate::id::{TopicId, TopicName};
+use crate::message::{FetchedPartition, Request, Response, any_refusal};
 use crate::offset::Offset;
 
 /// A read is refused only for `topic`, if there is one. Any other request is refused as a whole.
@@ -17,46 +13,14 @@ pub fn refuse(
     error: ErrorCode,
     topic: Option<(TopicName, Option<TopicId>)>,
 ) -> Interception {
-    let (producer_id, producer_epoch) = (ProducerId::NONE, -1);
-    let response = match request {
+    match request {
         // Within a fetch session only the broker knows which partitions are meant.
         Request::Fetch(_) | Request::ListOffsets(_) => {
-            return Interception::Amend(Box::new(move |response| {
-                refuse_reads(response, error, topic.as_ref());
-            }));
+            Interception::Amend(Box::new(move |response| refuse_reads(response, error, topic.as_ref())))
         }
         // Kafka tells a producer that waits for no response by closing the connection.
-        Request::Produce(produce) if produce.acks == 0 => None,
-        Request::Produce(produce) => {
-            let partitions = produce
-                .partitions
-                .iter()
-                .map(|part| ProducedPartition { error, ..ProducedPartition::new(part.partition.clone()) });
-            Some(ProduceResponse::new(partitions.collect()).into())
-        }
-        Request::InitProducerId(_) => {
-            Some(InitProducerIdResponse { error, producer_id, producer_epoch }.into())
-        }
-        Request::EndTxn(_) => Some(EndTxnResponse { error, producer_id, producer_epoch }.into()),
-        Request::AddOffsetsToTxn(_) => Some(AddOffsetsToTxnResponse { error }.into()),
-        Request::AddPartitionsToTxn(add) => {
-            let refused =
-                |partition: &TopicPartition| TransactionOutcome { partition: partition.clone(), error };
-            let transactions =
-                add.transactions.iter().map(|PartitionsToAdd { transactional_id, partitions, .. }| {
-                    AddedPartitions {
-                        transactional_id: transactional_id.clone(),
-                        partitions: partitions.iter().map(refused).collect(),
-                    }
-                });
-            Some(
-                AddPartitionsToTxnResponse { error: ErrorCode::None, transactions: transactions.collect() }
-                    .into(),
-            )
-        }
-        other => refusal(other, error, error.name()),
-    };
-    Interception::Respond(response.map(Box::new))
+        other => Interception::Respond(any_refusal(other, error, error.name()).map(Box::new)),
+    }
 }
 
 fn refuse_reads(response: &mut Response, error: ErrorCode, topic: Option<&(TopicName, Option<TopicId>)>) {

@@ -5,29 +5,33 @@ use super::{
     AddRaftVoterRequest, AddRaftVoterResponse, AllocateProducerIdsRequest, AllocateProducerIdsResponse,
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlterConfigsRequest, AlterConfigsResponse,
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, AlterPartitionRequest,
-    AlterPartitionResponse, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, ApiVersionsRequest,
+    AlterPartitionResponse, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse,
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, ApiVersionsRequest,
     ApiVersionsResponse, BeginQuorumEpochRequest, BeginQuorumEpochResponse, BrokerHeartbeatRequest,
     BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
-    ConsumerGroupHeartbeatResponse, CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest,
-    CreateTopicsResponse, DeleteGroupsRequest, DeleteGroupsResponse, DeleteRecordsRequest,
-    DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, DescribeClientQuotasRequest,
-    DescribeClientQuotasResponse, DescribeClusterRequest, DescribeClusterResponse, DescribeConfigsRequest,
-    DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse, DescribeLogDirsRequest,
-    DescribeLogDirsResponse, DescribeProducersRequest, DescribeProducersResponse, DescribeQuorumRequest,
-    DescribeQuorumResponse, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
-    DescribeTransactionsRequest, DescribeTransactionsResponse, ElectLeadersRequest, ElectLeadersResponse,
-    EndQuorumEpochRequest, EndQuorumEpochResponse, EndTxnRequest, EndTxnResponse, FetchRequest,
-    FetchResponse, FetchSnapshotRequest, FetchSnapshotResponse, FindCoordinatorRequest,
-    FindCoordinatorResponse, GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse,
-    HeartbeatRequest, HeartbeatResponse, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
-    InitProducerIdRequest, InitProducerIdResponse, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest,
-    LeaveGroupResponse, ListConfigResourcesRequest, ListConfigResourcesResponse, ListGroupsRequest,
-    ListGroupsResponse, ListOffsetsRequest, ListOffsetsResponse, ListPartitionReassignmentsRequest,
-    ListPartitionReassignmentsResponse, ListTransactionsRequest, ListTransactionsResponse, MetadataRequest,
-    MetadataResponse, OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
-    OffsetFetchRequest, OffsetFetchResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    ProduceRequest, ProduceResponse, PushTelemetryRequest, PushTelemetryResponse, RemoveRaftVoterRequest,
+    ConsumerGroupHeartbeatResponse, CreateAclsRequest, CreateAclsResponse, CreatePartitionsRequest,
+    CreatePartitionsResponse, CreateTopicsRequest, CreateTopicsResponse, DeleteAclsRequest,
+    DeleteAclsResponse, DeleteGroupsRequest, DeleteGroupsResponse, DeleteRecordsRequest,
+    DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, DescribeAclsRequest,
+    DescribeAclsResponse, DescribeClientQuotasRequest, DescribeClientQuotasResponse, DescribeClusterRequest,
+    DescribeClusterResponse, DescribeConfigsRequest, DescribeConfigsResponse, DescribeGroupsRequest,
+    DescribeGroupsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeProducersRequest,
+    DescribeProducersResponse, DescribeQuorumRequest, DescribeQuorumResponse, DescribeTopicPartitionsRequest,
+    DescribeTopicPartitionsResponse, DescribeTransactionsRequest, DescribeTransactionsResponse,
+    DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, ElectLeadersRequest,
+    ElectLeadersResponse, EndQuorumEpochRequest, EndQuorumEpochResponse, EndTxnRequest, EndTxnResponse,
+    EnvelopeRequest, EnvelopeResponse, FetchRequest, FetchResponse, FetchSnapshotRequest,
+    FetchSnapshotResponse, FindCoordinatorRequest, FindCoordinatorResponse, GetTelemetrySubscriptionsRequest,
+    GetTelemetrySubscriptionsResponse, HeartbeatRequest, HeartbeatResponse, IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse, InitProducerIdRequest, InitProducerIdResponse, JoinGroupRequest,
+    JoinGroupResponse, LeaveGroupRequest, LeaveGroupResponse, ListConfigResourcesRequest,
+    ListConfigResourcesResponse, ListGroupsRequest, ListGroupsResponse, ListOffsetsRequest,
+    ListOffsetsResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
+    ListTransactionsRequest, ListTransactionsResponse, MetadataRequest, MetadataResponse,
+    OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest,
+    OffsetFetchResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, ProduceRequest,
+    ProduceResponse, PushTelemetryRequest, PushTelemetryResponse, RemoveRaftVoterRequest,
     RemoveRaftVoterResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse, SyncGroupRequest, SyncGroupResponse, TxnOffsetCommitRequest,
     TxnOffsetCommitResponse, UnregisterBrokerRequest, UnregisterBrokerResponse, UpdateFeaturesRequest,
@@ -173,7 +177,7 @@ apis! {
     DescribeGroups = 15, 0..=6, 5, [Broker], DescribeGroupsRequest => DescribeGroupsResponse;
     ListGroups = 16, 0..=5, 3, [Broker], ListGroupsRequest => ListGroupsResponse;
     // After 0, the messages of a login come without a header.
-    SaslHandshake = 17, 1..=1, NEVER, [], SaslHandshakeRequest => SaslHandshakeResponse;
+    SaslHandshake = 17, 1..=1, NEVER, [Broker, Controller], SaslHandshakeRequest => SaslHandshakeResponse;
     ApiVersions = 18, 0..=5, 3, [Broker, Controller], ApiVersionsRequest => ApiVersionsResponse;
     // 2 is the lowest of Kafka 4.
     CreateTopics = 19, 2..=7, 5, [Broker, Controller], CreateTopicsRequest => CreateTopicsResponse;
@@ -188,12 +192,16 @@ apis! {
     // 1 is the lowest of Kafka 4.
     WriteTxnMarkers = 27, 1..=2, 1, [Broker], WriteTxnMarkersRequest => WriteTxnMarkersResponse;
     TxnOffsetCommit = 28, 0..=6, 3, [Broker], TxnOffsetCommitRequest => TxnOffsetCommitResponse;
+    // 1 is the lowest of Kafka 4.
+    DescribeAcls = 29, 1..=3, 2, [Broker, Controller], DescribeAclsRequest => DescribeAclsResponse;
+    CreateAcls = 30, 1..=3, 2, [Broker, Controller], CreateAclsRequest => CreateAclsResponse;
+    DeleteAcls = 31, 1..=3, 2, [Broker, Controller], DeleteAclsRequest => DeleteAclsResponse;
     DescribeConfigs = 32, 1..=4, 4, [Broker, Controller], DescribeConfigsRequest => DescribeConfigsResponse;
     AlterConfigs = 33, 0..=2, 2, [Broker, Controller], AlterConfigsRequest => AlterConfigsResponse;
     // 1 is the lowest of Kafka 4.
     AlterReplicaLogDirs = 34, 1..=2, 2, [Broker], AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse;
     DescribeLogDirs = 35, 1..=5, 2, [Broker], DescribeLogDirsRequest => DescribeLogDirsResponse;
-    SaslAuthenticate = 36, 0..=2, 2, [], SaslAuthenticateRequest => SaslAuthenticateResponse;
+    SaslAuthenticate = 36, 0..=2, 2, [Broker, Controller], SaslAuthenticateRequest => SaslAuthenticateResponse;
     CreatePartitions = 37, 0..=3, 2, [Broker, Controller], CreatePartitionsRequest => CreatePartitionsResponse;
     DeleteGroups = 42, 0..=3, 2, [Broker], DeleteGroupsRequest => DeleteGroupsResponse;
     ElectLeaders = 43, 0..=2, 2, [Broker, Controller], ElectLeadersRequest => ElectLeadersResponse;
@@ -203,6 +211,8 @@ apis! {
     OffsetDelete = 47, 0..=0, NEVER, [Broker], OffsetDeleteRequest => OffsetDeleteResponse;
     DescribeClientQuotas = 48, 0..=1, 1, [Broker], DescribeClientQuotasRequest => DescribeClientQuotasResponse;
     AlterClientQuotas = 49, 0..=1, 1, [Broker, Controller], AlterClientQuotasRequest => AlterClientQuotasResponse;
+    DescribeUserScramCredentials = 50, 0..=0, 0, [Broker], DescribeUserScramCredentialsRequest => DescribeUserScramCredentialsResponse;
+    AlterUserScramCredentials = 51, 0..=0, 0, [Broker, Controller], AlterUserScramCredentialsRequest => AlterUserScramCredentialsResponse;
     // 2 is the first with pre-votes; only our own controllers send it.
     Vote = 52, 2..=2, 0, [Controller], VoteRequest => VoteResponse;
     // The version that goes with Vote 2.
@@ -213,6 +223,7 @@ apis! {
     // 2 names topics by id; 3 brings broker epochs (KIP-903).
     AlterPartition = 56, 2..=3, 0, [Controller], AlterPartitionRequest => AlterPartitionResponse;
     UpdateFeatures = 57, 0..=2, 0, [Broker, Controller], UpdateFeaturesRequest => UpdateFeaturesResponse;
+    Envelope = 58, 0..=0, 0, [Controller], EnvelopeRequest => EnvelopeResponse;
     FetchSnapshot = 59, 0..=1, 0, [Controller], FetchSnapshotRequest => FetchSnapshotResponse;
     DescribeCluster = 60, 0..=2, 0, [Broker, Controller], DescribeClusterRequest => DescribeClusterResponse;
     DescribeProducers = 61, 0..=0, 0, [Broker], DescribeProducersRequest => DescribeProducersResponse;
@@ -244,5 +255,44 @@ impl ApiKey {
     #[must_use]
     pub fn from_code(code: i16) -> Option<ApiKey> {
         key_of(code)
+    }
+
+    /// Whether a broker sends a client's request on to the controller.
+    pub(crate) fn is_forwarded(self) -> bool {
+        matches!(
+            self,
+            ApiKey::CreateTopics
+                | ApiKey::DeleteTopics
+                | ApiKey::CreatePartitions
+                | ApiKey::ElectLeaders
+                | ApiKey::AlterPartitionReassignments
+                | ApiKey::ListPartitionReassignments
+                | ApiKey::AlterConfigs
+                | ApiKey::IncrementalAlterConfigs
+                | ApiKey::AlterClientQuotas
+                | ApiKey::UpdateFeatures
+                | ApiKey::UnregisterBroker
+                | ApiKey::AddRaftVoter
+                | ApiKey::RemoveRaftVoter
+                | ApiKey::DescribeQuorum
+                | ApiKey::CreateAcls
+                | ApiKey::DeleteAcls
+                | ApiKey::AlterUserScramCredentials
+        )
+    }
+
+    /// Whether it is about users and their rights. A simulated node does not advertise these.
+    pub(crate) fn is_of_security(self) -> bool {
+        matches!(
+            self,
+            ApiKey::SaslHandshake
+                | ApiKey::SaslAuthenticate
+                | ApiKey::DescribeAcls
+                | ApiKey::CreateAcls
+                | ApiKey::DeleteAcls
+                | ApiKey::DescribeUserScramCredentials
+                | ApiKey::AlterUserScramCredentials
+                | ApiKey::Envelope
+        )
     }
 }

@@ -215,6 +215,8 @@ pub struct CreatedTopic {
     pub replication_factor: i16,
     /// Its settings (version 5 on, KIP-525).
     pub configs: Vec<CreatedConfig>,
+    /// Why the client is not told the settings.
+    pub configs_error: ErrorCode,
 }
 
 /// A setting of a new topic.
@@ -447,7 +449,7 @@ wire! {
     CreateTopicsResponse throttled(2..) { topics }
     CreatedTopic {
         name, id: 7.., error, error_message, partitions: 5.. => -1, replication_factor: 5.. => -1,
-        configs via null_is_none: 5..,
+        configs via null_is_none: 5.. ; 0 = configs_error in 5..
     }
     CreatedConfig { name, value, is_read_only, source, is_sensitive }
     BrokerRegistrationResponse throttled(0..) { error, broker_epoch }

@@ -4,32 +4,43 @@
 //! definitions. At the end of each file stands which fields the versions have on the wire (see [`crate::codec`]), and in
 //! [`api`] the table of all APIs. No behaviour lives here.
 //!
-//! To add an API: its two messages with their fields on the wire, a row in the table, and its handler.
+//! To add an API: its two messages with their fields on the wire, a row in the table, the rights that it needs, and its handler.
 
+mod acls;
 mod api;
+mod broker_refusal;
 mod by_id;
 mod cluster;
 mod configs;
 mod consumer_groups;
 mod control;
 mod data;
+mod envelope;
 mod features;
 mod group_admin;
 mod group_offsets;
 mod group_refusal;
 mod groups;
 mod leadership;
+mod merge;
 mod producer;
 mod quorum;
 mod quotas;
 mod refusal;
 mod sasl;
+mod scram;
 mod topics;
 mod transactions;
 mod voters;
 
+pub use acls::{
+    Acl, AclEntry, AclFilter, AclOperation, AclPermission, CreateAclsRequest, CreateAclsResponse,
+    DeleteAclsRequest, DeleteAclsResponse, DeletedAcl, DeletedAcls, DescribeAclsRequest,
+    DescribeAclsResponse, DescribedAcls, PatternType, ResourcePattern, ResourceType,
+};
 pub use api::{ApiKey, Listener, Request, Response};
 pub(crate) use api::{first_flexible_version, served_by, versions};
+pub use broker_refusal::any_refusal;
 pub use by_id::TopicIds;
 pub(crate) use by_id::first_by_id;
 pub use cluster::{
@@ -63,6 +74,7 @@ pub use data::{
     ListOffsetsResponse, ListedOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetSpec,
     PartitionEpochQuery, ProducePartition, ProduceRequest, ProduceResponse, ProducedPartition, RecordError,
 };
+pub use envelope::{EnvelopeRequest, EnvelopeResponse};
 pub use features::{
     FEATURES, FeatureUpdate, KnownFeature, UpdateFeaturesRequest, UpdateFeaturesResponse, UpdatedFeature,
 };
@@ -98,6 +110,11 @@ pub use refusal::refusal;
 pub(crate) use refusal::{is_of_standby, standby_refusal};
 pub use sasl::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
+};
+pub use scram::{
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlteredUser,
+    DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, DescribedUser,
+    ScramCredential, ScramCredentials, ScramMechanism, ScramUpsertion,
 };
 pub use topics::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreatedPartitions, DeleteRecordsRequest,

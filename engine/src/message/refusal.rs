@@ -3,12 +3,15 @@
 //! For what only the active controller can do: a controller that is not active refuses so, and a broker that gets no
 //! answer from any. APIs that have no room for an error, or are answered by nobody else, have no such answer.
 
+use std::collections::BTreeSet;
+
 use super::group_refusal;
 use super::{
     AddRaftVoterResponse, AllocateProducerIdsResponse, AlterClientQuotasResponse, AlterConfigsResponse,
-    AlterPartitionReassignmentsResponse, AlterPartitionResponse, AlteredConfigs, AlteredQuota,
-    BrokerHeartbeatResponse, BrokerRegistrationResponse, ConfigResource, CreatePartitionsResponse,
-    CreateTopicsResponse, CreatedPartitions, CreatedTopic, DeleteTopicsResponse, DeletedTopic,
+    AlterPartitionReassignmentsResponse, AlterPartitionResponse, AlterUserScramCredentialsResponse,
+    AlteredConfigs, AlteredQuota, AlteredUser, BrokerHeartbeatResponse, BrokerRegistrationResponse,
+    ConfigResource, CreateAclsResponse, CreatePartitionsResponse, CreateTopicsResponse, CreatedPartitions,
+    CreatedTopic, DeleteAclsResponse, DeleteTopicsResponse, DeletedAcls, DeletedTopic,
     DescribeQuorumResponse, ElectLeadersResponse, IncrementalAlterConfigsResponse,
     ListPartitionReassignmentsResponse, NewTopic, PartitionOutcome, QuotaChanges, RemoveRaftVoterResponse,
     Request, Response, TopicRef, UnregisterBrokerResponse, UpdateFeaturesResponse,
@@ -119,6 +122,20 @@ pub fn refusal(request: &Request, error: ErrorCode, why: &str) -> Option<Respons
         Request::DescribeQuorum(_) => {
             DescribeQuorumResponse { error, partitions: Vec::new(), nodes: Vec::new() }.into()
         }
+        Request::CreateAcls(request) => {
+            CreateAclsResponse { results: vec![(error, message()); request.acls.len()] }.into()
+        }
+        Request::DeleteAcls(request) => {
+            let refused = DeletedAcls { error, error_message: message(), acls: Vec::new() };
+            DeleteAclsResponse { results: vec![refused; request.filters.len()] }.into()
+        }
+        Request::AlterUserScramCredentials(request) => {
+            let deleted = request.deletions.iter().map(|(user, _)| user);
+            let users: BTreeSet<&String> =
+                deleted.chain(request.upsertions.iter().map(|new| &new.user)).collect();
+            let refused = |user: &String| AlteredUser { user: user.clone(), error, error_message: message() };
+            AlterUserScramCredentialsResponse { results: users.into_iter().map(refused).collect() }.into()
+        }
         other => return group_refusal::of_group(other, error),
     })
 }
@@ -132,5 +149,6 @@ fn not_created(topic: &NewTopic, error: ErrorCode, error_message: Option<String>
         partitions: -1,
         replication_factor: -1,
         configs: Vec::new(),
+        configs_error: ErrorCode::None,
     }
 }

@@ -13,6 +13,7 @@ use crate::epoch::{BrokerEpoch, LeaderEpoch, PartitionEpoch};
 use crate::id::{
     DirectoryId, Endpoint, IncarnationId, NodeId, PartitionIndex, ProducerId, TopicId, TopicName,
 };
+use crate::message::{Acl, AclEntry, ResourcePattern, ScramCredential};
 
 /// A metadata record that cannot be read.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -105,6 +106,27 @@ impl MetadataRecord {
                     out.put_u16(endpoint.port);
                 }
             }
+            MetadataRecord::Acl { acl: Acl { pattern, entry }, exists } => {
+                out.put_slice(&[17, u8::from(*exists)]);
+                out.put_i8(pattern.resource_type as i8);
+                out.put_i8(pattern.pattern_type as i8);
+                [&pattern.name, &entry.principal, &entry.host]
+                    .iter()
+                    .for_each(|text| put_text(&mut out, text));
+                out.put_i8(entry.operation as i8);
+                out.put_i8(entry.permission as i8);
+            }
+            MetadataRecord::ScramCredential { user, mechanism, credential } => {
+                out.put_u8(18);
+                put_text(&mut out, user);
+                out.put_i8(*mechanism as i8);
+                put_option(&mut out, credential.as_ref(), |out, credential| {
+                    put_bytes(out, &credential.salt);
+                    out.put_i32(credential.iterations);
+                    put_bytes(out, &credential.stored_key);
+                    put_bytes(out, &credential.server_key);
+                });
+            }
             MetadataRecord::Feature { name, level } => {
                 out.put_u8(15);
                 put_text(&mut out, name);
@@ -189,6 +211,12 @@ impl MetadataRecord {
                     .map(|_| Ok((input.text()?, Endpoint::new(&input.text()?, input.u16()?))))
                     .collect::<Result<_, RecordError>>()?,
             },
+            17 => MetadataRecord::Acl { exists: input.flag()?, acl: input.acl()? },
+            18 => MetadataRecord::ScramCredential {
+                user: input.text()?,
+                mechanism: input.code()?,
+                credential: input.option(Reader::credential)?,
+            },
             _ => return Err(RecordError("unknown kind")),
         };
         if input.0.has_remaining() { Err(RecordError("bytes after the end")) } else { Ok(record) }
@@ -263,8 +291,12 @@ fn put_option<T>(out: &mut BytesMut, value: Option<&T>, put: impl FnOnce(&mut By
 }
 
 fn put_text(out: &mut BytesMut, text: &str) {
-    out.put_u32(u32::try_from(text.len()).unwrap_or(u32::MAX));
-    out.put_slice(text.as_bytes());
+    put_bytes(out, text.as_bytes());
+}
+
+fn put_bytes(out: &mut BytesMut, bytes: &[u8]) {
+    out.put_u32(u32::try_from(bytes.len()).unwrap_or(u32::MAX));
+    out.put_slice(bytes);
 }
 
 fn put_nodes(out: &mut BytesMut, nodes: &[NodeId]) {
@@ -330,9 +362,42 @@ impl Reader {
         Ok(count)
     }
 
-    fn text(&mut self) -> Result<String, RecordError> {
+    fn bytes(&mut self) -> Result<Vec<u8>, RecordError> {
         let length = self.length(1)?;
-        String::from_utf8(self.0.split_to(length).to_vec()).map_err(|_| RecordError("not UTF-8"))
+        Ok(self.0.split_to(length).to_vec())
+    }
+
+    fn text(&mut self) -> Result<String, RecordError> {
+        String::from_utf8(self.bytes()?).map_err(|_| RecordError("not UTF-8"))
+    }
+
+    fn code<T: From<i8>>(&mut self) -> Result<T, RecordError> {
+        Ok(self.u8()?.cast_signed().into())
+    }
+
+    fn acl(&mut self) -> Result<Acl, RecordError> {
+        Ok(Acl {
+            pattern: ResourcePattern {
+                resource_type: self.code()?,
+                pattern_type: self.code()?,
+                name: self.text()?,
+            },
+            entry: AclEntry {
+                principal: self.text()?,
+                host: self.text()?,
+                operation: self.code()?,
+                permission: self.code()?,
+            },
+        })
+    }
+
+    fn credential(&mut self) -> Result<ScramCredential, RecordError> {
+        Ok(ScramCredential {
+            salt: self.bytes()?,
+            iterations: self.i32()?,
+            stored_key: self.bytes()?,
+            server_key: self.bytes()?,
+        })
     }
 
     fn node(&mut self) -> Result<NodeId, RecordError> {
@@ -475,6 +540,32 @@ mod tests {
             MetadataRecord::Partition { topic, partition, state },
             MetadataRecord::PartitionChange(change),
             MetadataRecord::ProducerIds { broker, broker_epoch, next_producer_id: ProducerId(2000) },
+            MetadataRecord::Acl {
+                acl: Acl {
+                    pattern: ResourcePattern {
+                        resource_type: 2.into(),
+                        pattern_type: 4.into(),
+                        name: "or".into(),
+                    },
+                    entry: AclEntry {
+                        principal: "User:a".into(),
+                        host: "*".into(),
+                        operation: 5.into(),
+                        permission: 3.into(),
+                    },
+                },
+                exists: true,
+            },
+            MetadataRecord::ScramCredential {
+                user: "a".into(),
+                mechanism: 2.into(),
+                credential: Some(ScramCredential {
+                    salt: vec![1],
+                    iterations: 4096,
+                    stored_key: vec![2],
+                    server_key: vec![3],
+                }),
+            },
             MetadataRecord::LeaderChange { leader: broker, epoch: LeaderEpoch(3) },
             MetadataRecord::Voters { directories: [(broker, DirectoryId(Uuid::from_u128(9)))].into() },
             MetadataRecord::Broker {

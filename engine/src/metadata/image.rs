@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use super::Acls;
 use super::record::{ConfigResource, MetadataRecord, PartitionChange, QuotaAmount, QuotaEntity};
 use crate::config::{Properties, Scope, TopicConfig, check};
 use crate::epoch::{BrokerEpoch, LeaderEpoch, PartitionEpoch};
 use crate::id::{
     Endpoint, IncarnationId, NodeId, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition,
 };
-use crate::message::Listeners;
-use crate::message::{FEATURES, KnownFeature};
+use crate::message::{FEATURES, KnownFeature, Listeners, ScramCredentials};
 use crate::offset::Offset;
 use crate::variant::ProtocolVariant;
 
@@ -151,6 +151,8 @@ pub struct MetadataImage {
     group_settings: BTreeMap<String, Properties>,
     client_metrics: BTreeMap<String, Properties>,
     client_quotas: BTreeMap<QuotaEntity, BTreeMap<String, QuotaAmount>>,
+    acls: Acls,
+    scram_credentials: ScramCredentials,
     /// The levels of features that were changed.
     features: BTreeMap<String, i16>,
     /// How many producer ids were given to brokers: ids are given in order, from 0.
@@ -184,6 +186,18 @@ impl MetadataImage {
     #[must_use]
     pub fn client_quotas(&self) -> &BTreeMap<QuotaEntity, BTreeMap<String, QuotaAmount>> {
         &self.client_quotas
+    }
+
+    /// The ACLs.
+    #[must_use]
+    pub fn acls(&self) -> &Acls {
+        &self.acls
+    }
+
+    /// The credentials for SCRAM.
+    #[must_use]
+    pub fn scram_credentials(&self) -> &ScramCredentials {
+        &self.scram_credentials
     }
 
     /// The level of a feature of the cluster; 0 is off.
@@ -280,6 +294,8 @@ impl MetadataImage {
             group_settings,
             client_metrics,
             client_quotas,
+            acls,
+            scram_credentials,
             features,
             producer_ids,
         } = self;
@@ -323,6 +339,14 @@ impl MetadataImage {
                 entity: entity.clone(),
                 key: key.clone(),
                 value: Some(*value),
+            }));
+        }
+        records.extend(acls.iter().map(|acl| MetadataRecord::Acl { acl, exists: true }));
+        for (mechanism, users) in scram_credentials {
+            records.extend(users.iter().map(|(user, credential)| MetadataRecord::ScramCredential {
+                user: user.clone(),
+                mechanism: *mechanism,
+                credential: Some(credential.clone()),
             }));
         }
         let feature =
@@ -423,6 +447,15 @@ impl MetadataImage {
             }
             MetadataRecord::Config { resource, name, value } => self.replay_config(resource, name, value)?,
             MetadataRecord::ClientQuota { entity, key, value } => self.replay_quota(entity, key, *value),
+            MetadataRecord::Acl { acl, exists } => self.acls.set(acl, *exists),
+            MetadataRecord::ScramCredential { user, mechanism, credential } => {
+                let users = self.scram_credentials.entry(*mechanism).or_default();
+                match credential {
+                    Some(credential) => users.insert(user.clone(), credential.clone()),
+                    None => users.remove(user),
+                };
+                self.scram_credentials.retain(|_, users| !users.is_empty());
+            }
             MetadataRecord::Partition { topic, partition, state } => {
                 let topic = self.topic_mut(*topic)?;
                 topic.partitions.insert(*partition, state.clone());

@@ -5,6 +5,7 @@
 //! hold the same state at the same offset. [`Snapshot`] is an image as a file: what a replica takes whose next record is
 //! no longer in the log (KIP-630).
 
+mod acls;
 mod codec;
 mod committed;
 pub(crate) mod described;
@@ -15,6 +16,7 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
+pub use acls::Acls;
 pub use codec::RecordError;
 pub(crate) use committed::CommittedNote;
 pub use committed::{

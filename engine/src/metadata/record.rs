@@ -11,7 +11,7 @@ use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::id::{
     DirectoryId, Endpoint, IncarnationId, NodeId, PartitionIndex, ProducerId, TopicId, TopicName,
 };
-use crate::message::Listeners;
+use crate::message::{Acl, Listeners, ScramCredential, ScramMechanism};
 
 /// One change of the cluster's metadata.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,6 +50,10 @@ pub enum MetadataRecord {
     ProducerIds { broker: NodeId, broker_epoch: BrokerEpoch, next_producer_id: ProducerId },
     /// A quota of clients was set, or with `None` taken back (KIP-546).
     ClientQuota { entity: QuotaEntity, key: String, value: Option<QuotaAmount> },
+    /// An ACL was created or deleted.
+    Acl { acl: Acl, exists: bool },
+    /// A user's credential was set, or with `None` deleted.
+    ScramCredential { user: String, mechanism: ScramMechanism, credential: Option<ScramCredential> },
     /// A registered broker with its whole state, its epoch too: only in snapshots, where offsets mean nothing.
     Broker { broker: NodeId, state: BrokerImage },
 }

@@ -55,10 +55,18 @@ fn is_silent(key: ApiKey) -> bool {
 /// not told of: nothing here collects it, and Kafka is as silent without a plugin that does.
 #[must_use]
 pub fn advertised(listener: Listener) -> Vec<ApiRange> {
-    let serves = |key: &ApiKey| served_by(*key).contains(&listener) && !is_silent(*key);
+    ranges(listener, false)
+}
+
+/// The same, and on a served node also the APIs of security. librdkafka looks for version 0 of SaslHandshake, too, and sends 1.
+fn ranges(listener: Listener, has_security: bool) -> Vec<ApiRange> {
+    let serves = |key: &ApiKey| {
+        served_by(*key).contains(&listener) && !is_silent(*key) && (has_security || !key.is_of_security())
+    };
     let range = |key: ApiKey| {
         let (min, max) = supported_versions(key).into_inner();
-        ApiRange { key: key.code(), min: if key == ApiKey::Produce { 0 } else { min }, max }
+        let is_from_0 = matches!(key, ApiKey::Produce | ApiKey::SaslHandshake);
+        ApiRange { key: key.code(), min: if is_from_0 { 0 } else { min }, max }
     };
     ApiKey::ALL.into_iter().filter(serves).map(range).collect()
 }
@@ -67,6 +75,7 @@ pub fn advertised(listener: Listener) -> Vec<ApiRange> {
 #[derive(Clone, Copy)]
 pub(crate) struct Reached<'a> {
     pub(crate) listener: Listener,
+    pub(crate) has_security: bool,
     pub(crate) node: NodeId,
     pub(crate) cluster_id: &'a str,
     /// How far the metadata is read that says which features are in use.
@@ -106,7 +115,7 @@ pub(crate) fn api_versions(
     let feature = |name: &str, min, max| Feature { name: name.to_owned(), min, max };
     ApiVersionsResponse {
         error: ErrorCode::None,
-        apis: advertised(reached.listener),
+        apis: ranges(reached.listener, reached.has_security),
         supported_features: FEATURES.iter().map(|known| feature(known.name, known.min, known.max)).collect(),
         features_epoch: reached.metadata,
         features: FEATURES
@@ -155,7 +164,7 @@ mod tests {
     #[test]
     fn a_listener_advertises_what_it_serves_and_nothing_else() {
         for listener in [Listener::Broker, Listener::Controller] {
-            let told: Vec<i16> = advertised(listener).iter().map(|range| range.key).collect();
+            let told: Vec<i16> = ranges(listener, true).iter().map(|range| range.key).collect();
             let is_told = |key: &ApiKey| served_by(*key).contains(&listener) && !is_silent(*key);
             let served = ApiKey::ALL.into_iter().filter(is_told);
             assert_eq!(told, served.map(ApiKey::code).collect::<Vec<_>>());

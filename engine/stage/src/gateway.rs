@@ -10,11 +10,13 @@ use bytes::{BufMut as _, Bytes, BytesMut};
 use futures_util::future::{Either, select};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
-use tribunal_engine::driver::{Interception, refuse};
+use tribunal_engine::driver::real::{Socket, TcpNetwork};
+use tribunal_engine::driver::{Interception, Network as _, refuse};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::message::{ApiKey, MetadataBroker, Request, Response};
 use tribunal_engine::wire::{self, RequestHeader};
+use tribunal_security::server::{Acceptor, LOGIN_TIME_MAX};
 
 use crate::requests::ActiveRule;
 use crate::stage::{LOOPBACK, Shared, TICK};
@@ -33,6 +35,7 @@ pub(crate) struct ClientPorts {
     pub(crate) client: Option<usize>,
     /// By the port of the broker itself.
     pub(crate) ports: BTreeMap<u16, u16>,
+    pub(crate) tls: Option<Acceptor>,
 }
 
 impl ClientPorts {
@@ -50,7 +53,7 @@ impl ClientPorts {
     }
 }
 
-pub(crate) async fn read_frame(stream: &mut TcpStream) -> Option<Bytes> {
+async fn read_frame(stream: &mut TcpStream) -> Option<Bytes> {
     let mut frame = vec![0; usize::try_from(stream.read_i32().await.ok()?).ok()?];
     stream.read_exact(&mut frame).await.ok()?;
     Some(frame.into())
@@ -66,7 +69,7 @@ fn framed(body: &[u8]) -> BytesMut {
 /// The client's end. It is also read while a request is served, to notice at once that the client is gone.
 struct Near<'s> {
     shared: &'s Shared,
-    stream: TcpStream,
+    stream: Socket,
     received: BytesMut,
     closed: Rc<Cell<Option<Duration>>>,
 }
@@ -77,6 +80,10 @@ impl Near<'_> {
         if !matches!(self.stream.read_buf(&mut self.received).await, Ok(1..)) {
             self.closed.set(Some(self.shared.now()));
         }
+    }
+
+    async fn write(&mut self, frame: &[u8]) -> Option<()> {
+        self.stream.write_all(frame).await.and(self.stream.flush().await).ok()
     }
 
     async fn during<T>(&mut self, work: impl Future<Output = T>) -> T {
@@ -114,6 +121,18 @@ struct Connection<'s> {
 
 pub(crate) async fn serve(shared: &Shared, stream: TcpStream, door: &ClientPorts, broker: NodeId, port: u16) {
     let Some(far) = shared.connect(broker, port).await else { return };
+    let stream = match &door.tls {
+        Some(tls) => match within(LOGIN_TIME_MAX, TcpNetwork::accept_encrypted(Socket::Plain(stream), tls))
+            .await
+        {
+            Some(Ok((stream, _))) => stream,
+            Some(Err(error)) if error.kind() == std::io::ErrorKind::InvalidData => {
+                return tracing::warn!("broker-{broker}: the TLS handshake of a client has failed: {error}");
+            }
+            _ => return,
+        },
+        None => Socket::Plain(stream),
+    };
     let near = Near { shared, stream, received: BytesMut::new(), closed: Rc::default() };
     let witness = door.client.map(|client| Witness {
         shared,
@@ -183,7 +202,7 @@ impl Connection<'_> {
         }
         let frame = self.encoded(&header, &response, &body);
         // A client that is gone may have sent more.
-        _ = self.near.stream.write_all(&frame).await;
+        _ = self.near.write(&frame).await;
         Some(())
     }
 
@@ -264,7 +283,7 @@ impl Connection<'_> {
 
     async fn respond(&mut self, frame: &[u8]) -> Option<()> {
         self.travel(false).await;
-        self.near.stream.write_all(frame).await.ok()
+        self.near.write(frame).await
     }
 }
 
@@ -276,7 +295,7 @@ mod tests {
     fn only_the_ports_of_brokers_are_replaced() {
         let address = |port: u32| [LOOPBACK.as_bytes(), &port.to_be_bytes()].concat();
         let mut bytes = [address(40_001), address(40_002), address(7), LOOPBACK.into()].concat();
-        ClientPorts { client: None, ports: BTreeMap::from([(40_001, 9092), (40_002, 40_001)]) }
+        ClientPorts { client: None, tls: None, ports: BTreeMap::from([(40_001, 9092), (40_002, 40_001)]) }
             .readdress(&mut bytes);
         assert_eq!(bytes, [address(9092), address(40_001), address(7), LOOPBACK.into()].concat());
     }

@@ -3,15 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bytes::BytesMut;
-use tokio::io::AsyncWriteExt as _;
-use tribunal_engine::driver::real::seed;
-use tribunal_engine::id::CorrelationId;
+use tribunal_engine::driver::call_once;
+use tribunal_engine::driver::real::{RealPlatform, seed};
+use tribunal_engine::id::Endpoint;
 use tribunal_engine::message::{ConsumerGroupHeartbeatRequest, LeaveGroupRequest, LeavingMember, Request};
-use tribunal_engine::wire::{self, RequestHeader};
 
-use crate::gateway::read_frame;
-use crate::{Session, Stage, sleep, within};
+use crate::stage::LOOPBACK;
+use crate::{NodeState, Session, Stage, sleep, within};
 
 /// Two heartbeats, so that members have given up their partitions.
 const GUEST_STAYS: Duration = Duration::from_secs(2);
@@ -36,17 +34,9 @@ impl Stage {
     async fn tell_coordinator(&self, group: &str, request: Request) {
         let exchange = async {
             let broker = self.state().coordinator(group)?;
-            let mut stream = self.0.connect(broker, self.0.broker_ports[&broker]).await?;
-            let (key, mut frame) = (request.key(), BytesMut::new());
-            let header = RequestHeader {
-                key,
-                version: wire::client_version(key, None)?,
-                correlation: CorrelationId(1),
-                client_id: Some("tribunal".to_owned()),
-            };
-            wire::encode_request(&header, &request, &mut frame);
-            stream.write_all(&frame).await.ok()?;
-            read_frame(&mut stream).await
+            let endpoint = Endpoint::new(LOOPBACK, self.0.broker_ports[&broker]);
+            self.state().nodes.get(&broker).filter(|state| **state != NodeState::Down)?;
+            call_once(&RealPlatform::of_client(), endpoint, self.0.security.clone(), request).await.ok()
         };
         within(REQUEST_MAX, exchange).await;
     }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
+use tribunal_engine::driver::ProcessSecurity;
 use tribunal_engine::driver::real::{
     DataDirectory, EventListener, Identity, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report,
     Role, Routes, incarnation, seed,
@@ -37,6 +38,7 @@ struct Slot {
     role: Role,
     /// It stays open while the process is down, so that nobody takes its port.
     listener: TcpListener,
+    security: ProcessSecurity,
     process: Option<Process>,
     is_ready: bool,
 }
@@ -67,6 +69,7 @@ impl Node {
             name: one.name,
             role: one.role,
             listener: one.listener,
+            security: one.security,
             process: None,
             is_ready: false,
         });
@@ -156,7 +159,13 @@ impl Node {
             });
             let tell = Arc::new(move |report| _ = reports.send((id, ProcessMessage::Report(start, report))));
             let (name, role, listener) = (slot.name.clone(), slot.role.clone(), slot.listener.try_clone()?);
-            let settings = ProcessSettings { name, role, listener, directory: self.path.clone() };
+            let settings = ProcessSettings {
+                name,
+                role,
+                listener,
+                security: slot.security.clone(),
+                directory: self.path.clone(),
+            };
             slot.process =
                 Some(Process::start_with_routes(settings, self.routes.clone(), on_event, tell, publish)?);
         }

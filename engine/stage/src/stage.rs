@@ -9,9 +9,12 @@ use std::time::{Duration, Instant};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tribunal_engine::client::Kafka;
+use tribunal_engine::driver::ProcessSecurity;
 use tribunal_engine::driver::real::{EventListener, Publish, RealPlatform, listen, raise_file_limit};
 use tribunal_engine::id::{Endpoint, NodeId};
-use tribunal_serve::{ClusterPlan, Data, ServeError};
+use tribunal_security::Security;
+use tribunal_security::server::Acceptor;
+use tribunal_serve::{ClusterPlan, Data, Member, Secured, ServeError};
 
 use crate::folder::Folder;
 use crate::gateway::{self, ClientPorts};
@@ -93,6 +96,9 @@ pub(crate) struct Shared {
     pub(crate) rules: RefCell<Vec<Rc<ActiveRule>>>,
     /// Members whose next heartbeat is told that the group rebalances.
     pub(crate) must_rejoin: RefCell<BTreeSet<String>>,
+    /// How the stage itself logs in.
+    pub(crate) security: Security,
+    secured: Option<Secured>,
     folder: RefCell<Option<Folder>>,
 }
 
@@ -156,6 +162,19 @@ fn accept<F: Future<Output = ()> + 'static>(listener: TcpListener, serve: impl F
     });
 }
 
+/// The gateway must read requests, so it does the brokers' TLS. Logins pass through it. Also returns how to log in behind it.
+fn take_tls(members: &mut [Member]) -> Result<(Option<Acceptor>, Security), String> {
+    let mut taken = (None, Security::default());
+    for broker in members.iter_mut().filter_map(|member| member.processes.last_mut()) {
+        let ProcessSecurity { listeners, to_brokers, .. } = &mut broker.security;
+        if let Some(tls) = listeners.first_mut().and_then(|listener| listener.tls.take()) {
+            *to_brokers = to_brokers.with([("security.protocol", "SASL_PLAINTEXT")])?;
+            taken = (Some(tls), to_brokers.clone());
+        }
+    }
+    Ok(taken)
+}
+
 /// A cluster that runs. Clones are the same cluster.
 #[derive(Clone)]
 pub struct Stage(pub(crate) Rc<Shared>);
@@ -174,7 +193,10 @@ impl Stage {
                 temporary.display()
             )))
         })?;
-        let members = std::mem::take(&mut plan.open(&Data::Kept(folder.path().to_owned()))?.members);
+        let mut open = plan.open(&Data::Kept(folder.path().to_owned()))?;
+        let mut members = std::mem::take(&mut open.members);
+        let (tls, security) =
+            take_tls(&mut members).map_err(|why| ServeError::System(io::Error::other(why)))?;
         let mut nodes =
             members.into_iter().map(Node::new).collect::<io::Result<Vec<_>>>().map_err(ServeError::System)?;
         let ports = nodes
@@ -218,6 +240,8 @@ impl Stage {
             links: RefCell::default(),
             rules: RefCell::default(),
             must_rejoin: RefCell::default(),
+            security,
+            secured: open.secured.take(),
             folder: RefCell::new(Some(folder)),
         });
         shared.state.borrow_mut().controllers =
@@ -232,7 +256,8 @@ impl Stage {
         for (index, listeners) in doors.into_iter().enumerate() {
             let ports =
                 shared.broker_ports.values().copied().zip(listeners.iter().map(|(port, _)| *port)).collect();
-            let door = Rc::new(ClientPorts { client: (index < options.clients).then_some(index), ports });
+            let client = (index < options.clients).then_some(index);
+            let door = Rc::new(ClientPorts { client, ports, tls: client.and(tls.clone()) });
             for ((broker, port), (_, listener)) in shared.broker_ports.clone().into_iter().zip(listeners) {
                 let own = (Rc::clone(&shared), Rc::clone(&door));
                 accept(listener, move |stream| {
@@ -338,13 +363,22 @@ impl Stage {
         &self.0.addresses[client]
     }
 
+    /// The directory of a cluster with `--secure`.
+    #[must_use]
+    pub fn secured(&self) -> Option<&Secured> {
+        self.0.secured.as_ref()
+    }
+
     /// Clients that no fault of links or requests affects, and that are not in the journal.
     ///
     /// # Panics
     /// Never: the addresses are the stage's own.
     #[must_use]
     pub fn kafka(&self) -> Kafka<RealPlatform> {
-        Kafka::connect(self.bootstrap(self.clients())).expect("addresses of loopback").client_id("tribunal")
+        Kafka::connect(self.bootstrap(self.clients()))
+            .expect("addresses of loopback")
+            .client_id("tribunal")
+            .with_security(&self.0.security.clone().into())
     }
 
     /// `count` is the number of faults of that kind on a node. A fault affects the connections that clients have to it.

@@ -409,6 +409,7 @@ impl MiniCluster {
             client_id: None,
             client_address: None,
             topic_ids: None,
+            access: None,
         }
     }
 
@@ -544,6 +545,7 @@ impl MiniCluster {
                         client_id: None,
                         client_address: None,
                         topic_ids: None,
+                        access: None,
                     };
                     let boot = self.hosts[&to.0].boot;
                     let kept = self.holding == Some(request.key());

@@ -47,10 +47,12 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("quorum", &["record", "log", "storage", "metadata", "machine"]),
     ("group", &[]),
     ("transaction", &["codec"]),
-    ("controller", &["log", "metadata", "machine", "quorum", "storage", "wire"]),
+    ("access", &["metadata", "machine", "wire"]),
+    ("controller", &["access", "log", "metadata", "machine", "quorum", "storage", "wire"]),
     (
         "broker",
         &[
+            "access",
             "record",
             "log",
             "storage",
@@ -79,6 +81,7 @@ const USES_VOCABULARY: &[&str] = &[
     "quorum",
     "group",
     "transaction",
+    "access",
     "controller",
     "broker",
     "driver",

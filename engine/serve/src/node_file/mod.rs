@@ -1,14 +1,15 @@
 //! One node of a cluster, as a `server.properties` file describes it.
 //!
-//! Kafka's names and syntax. Listeners are PLAINTEXT only. What a file says is checked as a whole: every problem is
+//! Kafka's names and syntax. What a file says is checked as a whole: every problem is
 //! reported with its line before anything is opened.
 
 mod open;
 mod refusals;
+mod security;
 
-use std::collections::BTreeMap;
 use std::net::ToSocketAddrs as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use tracing::warn;
 use tribunal_engine::config::BrokerConfig;
@@ -16,12 +17,13 @@ use tribunal_engine::driver::real::{DataDirectory, listen};
 use tribunal_engine::id::{Endpoint, NodeId};
 use tribunal_engine::message::Listeners;
 
+use self::security::{Names, NodeSecurity};
 use super::controllers::has_log;
 use super::properties::{Given, Origin, Problem, ServerProperties};
 use super::{providers, settings};
 
 /// A node to serve.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, Debug)]
 pub struct NodePlan {
     node: NodeId,
     /// In the order of the file; none if it is no broker.
@@ -36,6 +38,7 @@ pub struct NodePlan {
     rack: Option<String>,
     cluster_id: Option<String>,
     config: BrokerConfig,
+    security: NodeSecurity,
 }
 
 /// Where a role listens, and where others are told it does.
@@ -74,9 +77,7 @@ impl NodePlan {
         let names = properties.take("controller.listener.names").map(|given| given.value.to_uppercase());
         let names = names.unwrap_or_default();
         let protocols = properties.take("listener.security.protocol.map");
-        let given = properties.take("listeners");
-        let listeners = reader.listeners(given.clone());
-        reader.plaintext_only(protocols.as_ref(), given.as_ref(), &listeners);
+        let listeners = reader.listeners(properties.take("listeners"));
         let mut advertised = reader.listeners(properties.take("advertised.listeners"));
         let is_of_controller =
             |(name, _): &(String, Endpoint)| names.split(',').any(|known| known.trim() == name);
@@ -84,7 +85,9 @@ impl NodePlan {
         let (of_controller, of_broker): (Listeners, Listeners) =
             listeners.into_iter().partition(is_of_controller);
         let listeners = if is_broker { reader.broker(of_broker, &advertised) } else { Vec::new() };
-        let inter_broker = properties.take("inter.broker.listener.name");
+        let inter_broker = properties
+            .take("inter.broker.listener.name")
+            .or(properties.take("security.inter.broker.protocol"));
         let inter_broker =
             inter_broker.map_or_else(|| "PLAINTEXT".to_owned(), |given| given.value.to_uppercase());
         let own = of_controller.into_iter().next();
@@ -99,10 +102,25 @@ impl NodePlan {
             reader.is_itself(given, own);
         }
         let rack = properties.take("broker.rack").map(|given| given.value);
-        let config =
-            settings::broker_config(&properties).map_err(|problems| reader.problems.extend(problems)).ok();
+        let used = Names {
+            own: listeners.iter().chain(&controller).map(|at| at.name.as_str()).collect(),
+            of_brokers: is_broker.then_some(&inter_broker),
+            of_controllers: controller
+                .as_ref()
+                .map_or_else(|| names.split(',').next().unwrap_or_default().trim(), |at| &at.name),
+        };
+        let security = NodeSecurity::new(&mut properties, protocols.as_ref(), &used);
+        let security = security.map_err(|problems| reader.problems.extend(problems)).unwrap_or_default();
+        let config = settings::broker_config(&properties)
+            .map_err(|problems| reader.problems.extend(problems))
+            .ok()
+            .map(|mut config| {
+                config.of_process.extend(security.described.clone());
+                BrokerConfig { access: Some(Arc::new(security.access.clone())), ..config }
+            });
         match (config, directory) {
             (Some(config), Some(directory)) if reader.problems.is_empty() => Ok(NodePlan {
+                security,
                 node,
                 listeners,
                 inter_broker,
@@ -223,32 +241,6 @@ impl Reader {
     fn endpoints(&mut self, given: &Given) -> Vec<Endpoint> {
         let read = given.value.split(',').map(|text| settings::endpoint(given, text.trim()));
         read.filter_map(|endpoint| endpoint.map_err(|problem| self.problems.push(problem)).ok()).collect()
-    }
-
-    /// What is said of listeners that are not there does not matter: the map of Kafka's own files has all protocols.
-    fn plaintext_only(
-        &mut self,
-        protocols: Option<&Given>,
-        given: Option<&Given>,
-        listeners: &[(String, Endpoint)],
-    ) {
-        let pairs = protocols.into_iter().flat_map(|given| given.value.split(','));
-        let protocols_of: BTreeMap<String, &str> = pairs
-            .filter_map(|pair| pair.split_once(':'))
-            .map(|(name, it)| (name.trim().to_uppercase(), it.trim()))
-            .collect();
-        let Some(given) = protocols.or(given) else { return };
-        for (name, _) in listeners {
-            // A listener without a row is named after its protocol.
-            let protocol = protocols_of.get(name.as_str()).copied().unwrap_or(name);
-            if ["SSL", "SASL_PLAINTEXT", "SASL_SSL"].contains(&protocol) {
-                self.push(
-                    given,
-                    format!("`{name}:{protocol}` is not supported"),
-                    "only NAME:PLAINTEXT is supported",
-                );
-            }
-        }
     }
 
     fn listeners(&mut self, given: Option<Given>) -> Vec<(String, Endpoint)> {

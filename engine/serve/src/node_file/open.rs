@@ -24,7 +24,9 @@ impl NodePlan {
         let mut open = members::Open::new(None);
         // A port that is taken must not leave a directory behind that belongs to somebody.
         let controller = self.controller.as_ref().map(|at| socket(&at.bind)).transpose()?;
-        let mut sockets = self.sockets()?.into_iter();
+        let sockets = self.sockets()?;
+        let security = self.security.of_process(sockets.iter().map(|(at, _)| at.name.as_str()));
+        let mut sockets = sockets.into_iter();
         let bootstrap::Quorum { cluster_id, voters } = self.quorum()?;
         let identity = Identity { cluster_id: cluster_id.clone(), node: self.node };
         let directory = DataDirectory::open(&self.directory, &identity)?;
@@ -47,6 +49,7 @@ impl NodePlan {
                 role,
                 listener,
                 others: Vec::new(),
+                security: self.security.of_process([listening.name.as_str()].into_iter()),
             });
         }
         if let Some((listening, listener)) = sockets.next() {
@@ -56,7 +59,7 @@ impl NodePlan {
                 &self.directory,
                 &listening.bind,
                 &listening.advertised,
-                roles,
+                (roles, &listening.name),
             );
             let list = |of: fn(&Listening) -> &Endpoint| {
                 let named: Vec<String> =
@@ -81,7 +84,13 @@ impl NodePlan {
                 variant: ProtocolVariant::SERVED,
             };
             let role = Role::Broker { settings, ready_at: 1 };
-            processes.push(Process { name: format!("broker-{}", self.node), role, listener, others });
+            processes.push(Process {
+                name: format!("broker-{}", self.node),
+                role,
+                listener,
+                others,
+                security,
+            });
         }
         open.members.push(Member { directory, processes });
         open.first_listener = self.listeners.first().map(|at| at.advertised.clone());
@@ -102,7 +111,9 @@ impl NodePlan {
                 cluster_id: derived_cluster_id(&self.voters),
                 voters: self.voters.clone(),
             },
-            false => bootstrap::find(&self.bootstrap).map_err(ServeError::System)?,
+            false => {
+                bootstrap::find(&self.bootstrap, &self.security.to_controllers).map_err(ServeError::System)?
+            }
         };
         let mut known = self.cluster_id.clone();
         if self.controller.is_some() && self.voters.len() == 1 {

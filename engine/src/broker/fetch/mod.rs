@@ -355,8 +355,14 @@ impl Broker {
         verdicts: &SortedMap<Place, Verdict>,
     ) -> Plan {
         let mut plan = Plan::default();
+        // Asked for every plan: a right can be revoked while a fetch waits.
+        let rights = self.guard().rights(&fetch.context).filter(|_| fetch.reader.is_consumer());
         for place in targets {
             let Some(target) = fetch.targets.get(place) else { continue };
+            if rights.as_ref().is_some_and(|rights| !target.is_readable(rights)) {
+                plan.deny(target);
+                continue;
+            }
             plan.add(self, &fetch.reader, fetch.limits, target, verdicts.get(place));
         }
         plan

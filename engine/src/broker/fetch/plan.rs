@@ -6,11 +6,12 @@
 //! disclose what the answer does not account for (KAFKA-9807).
 
 use super::session::{Answered, Place, TopicKey, Wanted};
+use crate::access::Rights;
 use crate::broker::Broker;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::log::ReadPlan;
-use crate::message::{DivergingEpoch, FetchedPartition, LeaderIdAndEpoch};
+use crate::message::{AclOperation, DivergingEpoch, FetchedPartition, LeaderIdAndEpoch, ResourceType};
 use crate::offset::Offset;
 use crate::replica::{ReadBound, Replica};
 use crate::sorted::{SortedMap, sparingly};
@@ -57,6 +58,17 @@ pub(super) struct Target {
     pub(super) wanted: Wanted,
     /// The partition, if the topic is known.
     pub(super) partition: Option<TopicPartition>,
+}
+
+impl Target {
+    /// An id that no topic has gets its own error.
+    pub(super) fn is_readable(&self, rights: &Rights<'_>) -> bool {
+        let name = match &self.wanted.topic {
+            TopicKey::Name(name) => Some(name),
+            TopicKey::Id(_) => self.partition.as_ref().map(|partition| &partition.topic),
+        };
+        name.is_none_or(|name| rights.has(AclOperation::Read, ResourceType::Topic, name.as_str()))
+    }
 }
 
 /// Why a follower's fetch of a partition did not count.
@@ -117,6 +129,16 @@ impl Plan {
     /// The bytes that count for `fetch.min.bytes`.
     pub(super) fn available(&self) -> usize {
         self.bytes.max(self.bytes_waiting)
+    }
+
+    /// Adds a partition that the consumer may not read.
+    pub(super) fn deny(&mut self, target: &Target) {
+        let answer = FetchedPartition::new(target.wanted.fetch.partition);
+        self.answers.push((
+            target.wanted.clone(),
+            FetchedPartition { error: ErrorCode::TopicAuthorizationFailed, ..answer },
+        ));
+        self.urgent = true;
     }
 
     /// Adds what a partition has to say.

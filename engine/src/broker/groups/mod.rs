@@ -13,6 +13,7 @@ use uuid::Uuid;
 
 use super::Broker;
 use super::hosting::Shards;
+use crate::access::Guard;
 use crate::error::ErrorCode;
 use crate::group::{Caller, DEAD, Outcome, OwnConfigs, Shard, SubscribedTopic, Ticket, Topics};
 use crate::id::{ConnectionId, PartitionIndex, TopicId, TopicName, TopicPartition};
@@ -23,7 +24,6 @@ use crate::message::{
     ListGroupsRequest, ListGroupsResponse, OffsetFetchRequest, OffsetFetchResponse, OffsetOutcome,
     Operations, Request, Response, refusal,
 };
-use crate::metadata::MetadataImage;
 use crate::metrics::GroupOffsets;
 use crate::time::{Instant, Now};
 
@@ -163,7 +163,7 @@ impl Broker {
     ) {
         let unknown = self.take_unknown_partitions(&mut request);
         let caller = self.caller(context, |context| Asked::Whole(context, unknown));
-        self.ask_shard(now, &caller, request, effects);
+        self.ask_shard(now, (&caller, context), request, effects);
     }
 
     /// Refuses a request about one group before any shard has seen it.
@@ -238,12 +238,18 @@ impl Broker {
         self.groups.gathers.insert(gather, Gather { context: context.clone(), parts: places });
         for (place, part) in parts.into_iter().enumerate() {
             let caller = self.caller(context, |_| Asked::Part { gather, place });
-            self.ask_shard(now, &caller, part, effects);
+            self.ask_shard(now, (&caller, context), part, effects);
         }
     }
 
     /// Hands a request about one group to the shard the group belongs to.
-    fn ask_shard(&mut self, now: Now, caller: &Caller, request: Request, effects: &mut Effects) {
+    fn ask_shard(
+        &mut self,
+        now: Now,
+        (caller, context): (&Caller, &RequestContext),
+        request: Request,
+        effects: &mut Effects,
+    ) {
         let mut out = Outcome::default();
         let is_member =
             matches!(request, Request::JoinGroup(_) | Request::Heartbeat(_) | Request::LeaveGroup(_));
@@ -254,7 +260,14 @@ impl Broker {
         };
         match shard {
             Ok((index, shard, topics)) => {
-                decide(shard, now, caller, request, &topics, &mut out);
+                decide(
+                    shard,
+                    now,
+                    caller,
+                    request,
+                    &KnownTopics { client: Some(context), ..topics },
+                    &mut out,
+                );
                 self.carry_out(now, index, out, effects);
             }
             Err(error) => self.answer_group(caller.ticket, without_shard(&request, error), effects),
@@ -267,7 +280,8 @@ impl Broker {
     /// NOT_COORDINATOR, or COORDINATOR_LOAD_IN_PROGRESS.
     fn shard_of(&mut self, group: &str) -> Result<(PartitionIndex, &mut Shard, KnownTopics<'_>), ErrorCode> {
         let index = self.partition_of_group(group).ok_or(ErrorCode::NotCoordinator)?;
-        Ok((index, self.groups.shards.of(index)?, KnownTopics(&self.image)))
+        let guard = Guard::of_broker(&self.settings.config, &self.image);
+        Ok((index, self.groups.shards.of(index)?, KnownTopics { guard, client: None }))
     }
 
     /// Sends an answer, or keeps it until the others are there.
@@ -467,21 +481,28 @@ fn decide(
 }
 
 /// The topics that this broker knows of.
-struct KnownTopics<'a>(&'a MetadataImage);
+struct KnownTopics<'a> {
+    guard: Guard<'a>,
+    /// A pattern matches only the topics that this client may describe.
+    client: Option<&'a RequestContext>,
+}
 
 impl Topics for KnownTopics<'_> {
     fn topic(&self, name: &TopicName) -> Option<SubscribedTopic> {
-        let topic = self.0.topics().get(name)?;
+        let topic = self.guard.image.topics().get(name)?;
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
         Some(SubscribedTopic { id: topic.id, partitions })
     }
 
     fn name(&self, id: TopicId) -> Option<TopicName> {
-        self.0.topic_by_id(id).map(|topic| topic.name.clone())
+        self.guard.image.topic_by_id(id).map(|topic| topic.name.clone())
     }
 
     fn names(&self) -> Vec<TopicName> {
-        self.0.topics().keys().cloned().collect()
+        let rights = self.client.and_then(|client| self.guard.rights(client));
+        let is_seen =
+            |name: &&TopicName| rights.as_ref().is_none_or(|rights| rights.sees_topic(name.as_str()));
+        self.guard.image.topics().keys().filter(is_seen).cloned().collect()
     }
 }
 

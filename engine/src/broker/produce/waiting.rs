@@ -202,6 +202,7 @@ mod tests {
                 client_id: None,
                 client_address: None,
                 topic_ids: None,
+                access: None,
             };
             let (epoch, last, log_append_time) = (LeaderEpoch(0), Offset(last), Timestamp::NONE);
             let appended = Appended { partition: orders(), epoch, base: last, last, log_append_time };

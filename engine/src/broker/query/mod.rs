@@ -13,6 +13,7 @@ mod topic_partitions;
 
 pub(super) use self::loggers::{names_loggers, with_loggers};
 use super::Broker;
+use crate::access::{acls, credentials, out_of_turn};
 use crate::machine::{Effect, Effects, RequestContext};
 use crate::message::{Request, Response};
 
@@ -29,6 +30,13 @@ impl Broker {
             Request::DescribeClientQuotas(request) => self.describe_client_quotas(&request).into(),
             Request::GetTelemetrySubscriptions(request) => self.telemetry_subscriptions(&request).into(),
             Request::PushTelemetry(request) => cluster::push_telemetry(&request).into(),
+            Request::DescribeAcls(request) => {
+                acls::describe(&self.settings.config, self.image.acls(), &request.filter).into()
+            }
+            Request::DescribeUserScramCredentials(request) => {
+                credentials::describe(&self.image, &request).into()
+            }
+            request if let Some(response) = out_of_turn(&request) => response,
             _ => {
                 let reason = "request that brokers do not serve";
                 return effects.push(Effect::Close { connection: context.connection, reason });

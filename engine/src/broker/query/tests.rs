@@ -106,6 +106,7 @@ fn context() -> RequestContext {
         client_id: None,
         client_address: None,
         topic_ids: None,
+        access: None,
     }
 }
 
@@ -149,6 +150,7 @@ fn nobody_is_served_before_the_broker_is_unfenced_for_the_first_time() {
             client_id: None,
             client_address: None,
             topic_ids: None,
+            access: None,
         };
         let request =
             MetadataRequest { topics: None, allow_auto_topic_creation: false, ..MetadataRequest::default() };

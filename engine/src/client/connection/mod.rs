@@ -8,14 +8,12 @@
 //! One task per connection reads, writes and keeps the time; it decides nothing about retries and never connects
 //! again.
 
-mod opening;
 mod task;
 #[cfg(test)]
 mod tests;
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
-use std::io;
 use std::rc::Rc;
 
 use bytes::BytesMut;
@@ -24,67 +22,14 @@ use tribunal_security::Security;
 
 use super::Refusal;
 use super::signal::Signal;
+pub use crate::driver::opening::ConnectionError;
+pub(super) use crate::driver::opening::Timeouts;
 use crate::driver::{Clock as _, Platform, Spawner as _};
 use crate::id::{CorrelationId, Endpoint, TopicId};
 use crate::message::{ApiKey, ApiVersionsResponse, Request, Response};
 use crate::time::{Duration, Instant};
 use crate::variant::TransactionProtocol;
 use crate::wire::{Heading, client_version, encode_own_request, transaction_version};
-
-/// How long a connection is waited for.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Timeouts {
-    /// For the connection itself (`socket.connection.setup.timeout.ms`).
-    pub(super) connect: Duration,
-    /// For the broker's word on its versions (`request.timeout.ms`).
-    pub(super) request: Duration,
-}
-
-/// Why a connection could not be made or was lost.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum ConnectionError {
-    /// The other side refused, or cannot be reached.
-    #[error("cannot connect: {0}")]
-    Connect(io::ErrorKind),
-    /// Connecting, or agreeing on versions, took too long.
-    #[error("connecting timed out")]
-    ConnectTimeout,
-    /// The other side closed the connection.
-    #[error("the broker closed the connection")]
-    Disconnected,
-    /// The socket failed.
-    #[error("connection lost: {0}")]
-    Io(io::ErrorKind),
-    /// A request was not answered within `request.timeout.ms`.
-    #[error("{0:?} was not answered in time")]
-    RequestTimeout(ApiKey),
-    /// What came cannot be read, or answers another request.
-    #[error("malformed response: {0}")]
-    Malformed(String),
-    /// The broker and this client share no version of the API. The connection stays open.
-    #[error("the broker speaks no version of {0:?} that this client speaks")]
-    Unsupported(ApiKey),
-    /// A login or a certificate was refused, or the listener has another `security.protocol`. The client makes no more connections.
-    #[error("{0}")]
-    Refused(String),
-    /// The client itself closed the connection.
-    #[error("connection closed by the client")]
-    Closed,
-}
-
-fn io_error(error: &io::Error) -> ConnectionError {
-    match error.kind() {
-        io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset => {
-            ConnectionError::Disconnected
-        }
-        kind => ConnectionError::Io(kind),
-    }
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "the shape map_err wants")]
-fn malformed(problem: impl ToString) -> ConnectionError {
-    ConnectionError::Malformed(problem.to_string())
-}
 
 /// What the connections of one client have in common.
 #[derive(Default)]

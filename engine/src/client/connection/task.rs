@@ -10,8 +10,8 @@ use bytes::{Bytes, BytesMut};
 use futures_util::FutureExt as _;
 use tokio::io::AsyncWrite as _;
 
-use super::opening::{Opened, Opening};
-use super::{CallError, ConnectionError, Shared, Timeouts, io_error, malformed};
+use super::{CallError, ConnectionError, Shared, Timeouts};
+use crate::driver::opening::{Opened, Opening, io_error, malformed};
 use crate::driver::{Alarm, Clock, Network, Platform};
 use crate::id::Endpoint;
 use crate::time::Instant;

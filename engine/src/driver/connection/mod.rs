@@ -5,6 +5,7 @@
 //! its own connection. A frame that is too long, malformed or of an unknown API closes the connection and touches nothing else.
 
 mod intercepted;
+mod login;
 mod open;
 
 use std::convert::Infallible;
@@ -16,8 +17,10 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use futures_util::{FutureExt, select_biased};
-use tokio::io::AsyncWriteExt;
+use tribunal_security::server::Sasl;
 
+pub(super) use self::login::{Lookup, encrypted};
+use self::login::{Session, Wire};
 use self::open::Open;
 pub(super) use self::open::OpenRequests;
 use super::alarm::Alarm;
@@ -27,8 +30,8 @@ use super::mailbox::Mailbox;
 use super::node::Mail;
 use super::platform::{Clock, Network, receive, send_all};
 use crate::id::{ConnectionId, CorrelationId};
-use crate::machine::{Input, RequestContext};
-use crate::message::{ApiKey, Listener, Response};
+use crate::machine::{Access, Input, RequestContext};
+use crate::message::{ApiKey, Listener, Request, Response};
 use crate::time::{Duration, Instant};
 use crate::wire;
 use crate::wire::{DecodeError, Heading, Parts};
@@ -74,6 +77,11 @@ pub(super) struct Connection<N: Network, C: Clock> {
     pub(super) open: OpenRequests,
     pub(super) gate: Rc<Gate>,
     pub(super) interceptor: Option<Rc<dyn Interceptor>>,
+    /// If its listener requires a login.
+    pub(super) sasl: Option<Arc<Sasl>>,
+    pub(super) session: Option<Session>,
+    /// Who its client is.
+    pub(super) access: Option<Arc<Access>>,
 }
 
 impl<N: Network, C: Clock> Connection<N, C> {
@@ -89,6 +97,9 @@ impl<N: Network, C: Clock> Connection<N, C> {
         let mut received = BytesMut::new();
         let reply = &mut BytesMut::new();
         let mut large_until = None;
+        if N::ENCRYPTS && self.sasl.is_some() {
+            Box::pin(self.log_in(None, Wire { received: &mut received, reply, client_id })).await?;
+        }
         loop {
             let frame = match wire::split_frame(&mut received, self.frame_bytes_max) {
                 Ok(Some(frame)) => frame,
@@ -110,14 +121,22 @@ impl<N: Network, C: Clock> Connection<N, C> {
             }
             match wire::decode_request_to_answer(frame.clone(), client_id) {
                 Ok((header, request, entries)) => {
-                    let context = RequestContext {
-                        connection: self.id,
-                        correlation: header.correlation,
-                        api_version: header.version,
-                        client_id: client_id.clone(),
-                        client_address: self.address,
-                        topic_ids: None,
-                    };
+                    if let Some(ends) = self.session_ends().filter(|_| N::ENCRYPTS) {
+                        if matches!(request, Request::SaslHandshake(_)) {
+                            self.answer_until(OpenRequests::is_empty, reply).await?;
+                            Box::pin(
+                                self.log_in(Some(frame), Wire { received: &mut received, reply, client_id }),
+                            )
+                            .await?;
+                            continue;
+                        } else if self.alarm.now() >= ends {
+                            self.answer_until(OpenRequests::is_empty, reply).await?;
+                            return Err(Some(
+                                "its session has ended, and it has not logged in again".to_owned(),
+                            ));
+                        }
+                    }
+                    let context = self.context(header, client_id.clone());
                     // Views of its records alone keep the frame from here on.
                     drop(frame);
                     if let Some(how) =
@@ -143,16 +162,39 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 }
                 Err(error) => {
                     self.answer_until(OpenRequests::is_empty, reply).await?;
-                    // An unknown version of ApiVersions is answered in version 0 (q1); anything else closes.
-                    let Some(correlation) = error.asks_for_api_versions() else {
-                        *client_id = wire::client_id(&frame).map(Arc::from);
-                        return Err(Some(why(&error, wire::api_and_version(&frame))));
-                    };
-                    let answer = wire::unsupported_api_versions_reply(correlation, self.listener);
-                    self.stream.write_all(&answer).await.map_err(|_| None)?;
+                    self.undecoded(&error, &frame, client_id, reply).await?;
                 }
             }
         }
+    }
+
+    #[inline]
+    fn context(&self, header: Heading, client_id: Option<Arc<str>>) -> RequestContext {
+        RequestContext {
+            connection: self.id,
+            correlation: header.correlation,
+            api_version: header.version,
+            client_id,
+            client_address: self.address,
+            topic_ids: None,
+            access: self.access.clone(),
+        }
+    }
+
+    /// An unknown version of ApiVersions is answered in version 0 (q1); anything else closes.
+    async fn undecoded(
+        &mut self,
+        error: &DecodeError,
+        frame: &[u8],
+        client_id: &mut Option<Arc<str>>,
+        reply: &mut BytesMut,
+    ) -> Result<(), End> {
+        let Some(correlation) = error.asks_for_api_versions() else {
+            *client_id = wire::client_id(frame).map(Arc::from);
+            return Err(Some(why(error, wire::api_and_version(frame))));
+        };
+        reply.extend_from_slice(&wire::unsupported_api_versions_reply(correlation, self.listener));
+        send_all::<N>(&mut self.stream, reply).await.map_err(|_| None)
     }
 
     /// While no request is open: reads more bytes, unless the connection has said nothing for too long. A buffer that a large request
@@ -272,12 +314,13 @@ fn why(error: &DecodeError, asked: Option<(i16, i16)>) -> String {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
+    use tokio::io::AsyncWriteExt as _;
 
     use super::*;
     use crate::driver::Spawner;
     use crate::driver::test_platform::TestPlatform;
     use crate::id::TopicPartition;
-    use crate::message::{ProducePartition, ProduceRequest, Request};
+    use crate::message::{ProducePartition, ProduceRequest};
     use crate::wire::RequestHeader;
 
     #[test]
@@ -298,6 +341,9 @@ mod tests {
             open: OpenRequests::new(|_| false),
             gate: Rc::default(),
             interceptor: None,
+            sasl: None,
+            session: None,
+            access: None,
         };
         platform.spawn("connection", connection.serve());
         let clock = platform.clone();

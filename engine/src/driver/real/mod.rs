@@ -72,6 +72,16 @@ impl RealPlatform {
     pub fn new(network: TcpNetwork, disk: FileDisk, spawner: LocalSpawner) -> RealPlatform {
         RealPlatform { network, disk, clock: RealClock::start(), spawner }
     }
+
+    /// For clients, which listen nowhere and write no files.
+    #[must_use]
+    pub fn of_client() -> RealPlatform {
+        RealPlatform::new(
+            TcpNetwork::default(),
+            FileDisk::new(std::path::Path::new("."), |_| ()),
+            LocalSpawner::default(),
+        )
+    }
 }
 
 impl Platform for RealPlatform {

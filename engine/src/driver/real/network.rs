@@ -11,11 +11,13 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::rc::Rc;
 
 use tokio::net::{TcpListener, TcpStream};
+use tribunal_security::server::Acceptor;
 use tribunal_security::tls::Connector;
 
 use super::limits::{is_starved, relief};
 use super::sending;
 use super::socket::Socket;
+use crate::driver::ProcessSecurity;
 use crate::driver::platform::Network;
 use crate::id::Endpoint;
 use crate::time::Duration;
@@ -60,6 +62,7 @@ pub struct TcpNetwork {
     /// Told once that there are no descriptors for connections, in words for a person.
     trouble: Rc<RefCell<Option<Trouble>>>,
     routes: Rc<Routes>,
+    security: Rc<ProcessSecurity>,
 }
 
 impl fmt::Debug for TcpNetwork {
@@ -87,6 +90,11 @@ impl TcpNetwork {
         TcpNetwork { routes: Rc::new(routes), ..self }
     }
 
+    #[must_use]
+    pub(super) fn secured(self, security: ProcessSecurity) -> TcpNetwork {
+        TcpNetwork { security: Rc::new(security), ..self }
+    }
+
     /// The same, and `trouble` is told when connections cannot be taken.
     #[must_use]
     pub(super) fn telling(self, trouble: impl FnOnce(&str) + 'static) -> TcpNetwork {
@@ -111,6 +119,15 @@ impl Network for TcpNetwork {
         Ok(Socket::Encrypted(Box::new(Box::pin(tls.connect(host, stream)).await?)))
     }
 
+    async fn accept_encrypted(stream: Socket, tls: &Acceptor) -> io::Result<(Socket, Option<String>)> {
+        let (stream, user) = tls.accept(stream).await?;
+        Ok((Socket::Encrypted(Box::new(stream)), user))
+    }
+
+    fn security(&self) -> Option<&ProcessSecurity> {
+        Some(&self.security)
+    }
+
     fn address(stream: &Socket) -> Option<IpAddr> {
         let Socket::Plain(stream) = stream else { return None };
         // One that is reset already has no address any more, and may have sent something.
@@ -118,8 +135,10 @@ impl Network for TcpNetwork {
     }
 
     async fn send_parts(stream: &mut Socket, parts: Parts) -> io::Result<()> {
-        let Socket::Plain(stream) = stream else { return Err(io::ErrorKind::Unsupported.into()) };
-        sending::send(stream, parts).await
+        match stream {
+            Socket::Plain(stream) => sending::send(stream, parts).await,
+            Socket::Encrypted(stream) => Box::pin(sending::send_copied(stream, parts)).await,
+        }
     }
 
     /// Never fails: a connection that broke before it was accepted is none, and a process without descriptors has

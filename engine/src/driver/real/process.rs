@@ -27,7 +27,7 @@ use super::network::{Routes, TcpNetwork};
 use super::{LocalSpawner, RealPlatform};
 use crate::broker::{Broker, BrokerSettings};
 use crate::controller::{Controller, ControllerSettings};
-use crate::driver::{BootError, Observer, ShutdownSignal, start_broker, start_controller};
+use crate::driver::{BootError, Observer, ProcessSecurity, ShutdownSignal, start_broker, start_controller};
 use crate::event::Event;
 use crate::id::{Endpoint, TopicPartition};
 use crate::machine::Machine as _;
@@ -97,6 +97,8 @@ pub struct ProcessSettings {
     pub role: Role,
     /// Where it listens.
     pub listener: std::net::TcpListener,
+    /// TLS and SASL.
+    pub security: ProcessSecurity,
     /// Where its files are; whoever starts it holds the lock.
     pub directory: PathBuf,
 }
@@ -315,7 +317,7 @@ async fn serve(
     shutdown: ShutdownSignal,
     Audience { on_event, on_report, publish }: Audience,
 ) -> Result<(), BootError> {
-    let ProcessSettings { name, role, listener, directory: _ } = settings;
+    let ProcessSettings { name, role, listener, security, directory: _ } = settings;
     let ready_when = match &role {
         Role::Broker { ready_at, .. } => Some(*ready_at),
         Role::Controller { .. } => None,
@@ -345,6 +347,7 @@ async fn serve(
         let network = TcpNetwork::with_listener(advertised.clone(), listener)
             .and(others)
             .routed(routes)
+            .secured(security)
             .telling(trouble);
         RealPlatform::new(network, disk.clone(), spawner)
     };

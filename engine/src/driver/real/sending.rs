@@ -8,7 +8,7 @@
 
 use std::io;
 
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::wire::{Part, Parts};
@@ -32,6 +32,20 @@ pub(super) async fn send(stream: &mut TcpStream, mut parts: Parts) -> io::Result
     Ok(())
 }
 
+/// The same through TLS, which must have the bytes of a file in memory. The caller flushes.
+pub(super) async fn send_copied(stream: &mut (impl AsyncWrite + Unpin), mut parts: Parts) -> io::Result<()> {
+    while let Some(part) = parts.next_part() {
+        match part {
+            Part::Memory(mut slices) => stream.write_all_buf(&mut slices).await?,
+            #[cfg(target_os = "linux")]
+            Part::File(range) => files::copy_range(stream, &range).await?,
+            #[cfg(not(target_os = "linux"))]
+            Part::File(_) => return Err(io::ErrorKind::Unsupported.into()),
+        }
+    }
+    Ok(())
+}
+
 #[cfg(target_os = "linux")]
 mod files {
     use std::fs::File;
@@ -43,7 +57,7 @@ mod files {
     use rustix::fs::{Advice, fadvise, sendfile};
     use rustix::io::{Errno, ReadWriteFlags, preadv2};
     use rustix::net::{SendFlags, send};
-    use tokio::io::Interest;
+    use tokio::io::{AsyncWrite, AsyncWriteExt as _, Interest};
     use tokio::net::TcpStream;
     use tokio::sync::Semaphore;
     use tokio::task::yield_now;
@@ -91,6 +105,31 @@ mod files {
                 .await?;
             if sent == 0 {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "a log file was cut from outside"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a range of a file and writes it, in pieces that stay in the processor's cache.
+    pub(super) async fn copy_range(
+        stream: &mut (impl AsyncWrite + Unpin),
+        range: &FileRange,
+    ) -> io::Result<()> {
+        const COPIED_BYTES: usize = 64 << 10;
+        let (end, mut buffer) =
+            (range.position() + range.length() as u64, vec![0; range.length().min(COPIED_BYTES)]);
+        for start in (range.position()..end).step_by(PIECE_BYTES as usize) {
+            let piece = start..end.min(start + PIECE_BYTES);
+            if start > range.position() {
+                yield_now().await;
+            }
+            if !is_cached(range.file(), &piece) {
+                load(range.clone(), piece.clone()).await?;
+            }
+            for position in piece.clone().step_by(COPIED_BYTES) {
+                let bytes = &mut buffer[..COPIED_BYTES.min((piece.end - position) as usize)];
+                range.file().read_exact_at(bytes, position)?;
+                stream.write_all(bytes).await?;
             }
         }
         Ok(())

@@ -206,6 +206,7 @@ fn claim(cluster_id: Option<&str>, ahead: i32) -> (ErrorCode, i32) {
         client_id: None,
         client_address: None,
         topic_ids: None,
+        access: None,
     };
     voters.step(one, |quorum, now, effects| {
         assert_eq!(quorum.on_request(now, context, request.into(), effects), None);

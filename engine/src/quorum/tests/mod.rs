@@ -286,6 +286,7 @@ impl Voters {
                     client_id: None,
                     client_address: None,
                     topic_ids: None,
+                    access: None,
                 };
                 self.step(to, |quorum, now, effects| {
                     let other = quorum.on_request(now, context, request, effects);

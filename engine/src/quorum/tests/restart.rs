@@ -55,6 +55,7 @@ fn fetch(voters: &mut Voters, of: NodeId, replica: NodeId, at: Offset, last: Lea
         client_id: None,
         client_address: None,
         topic_ids: None,
+        access: None,
     };
     voters.answers.clear();
     voters.step(of, |quorum, now, effects| {

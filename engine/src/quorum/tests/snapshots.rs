@@ -299,6 +299,7 @@ fn answer(voters: &mut Voters, of: NodeId, request: Request) -> Option<Response>
         client_id: None,
         client_address: None,
         topic_ids: None,
+        access: None,
     };
     voters.answers.clear();
     voters.step(of, |quorum, now, effects| {

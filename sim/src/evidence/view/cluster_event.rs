@@ -147,6 +147,8 @@ pub fn partition_of(event: &Event) -> Option<&TopicPartition> {
         | Event::TransactionsLoaded { .. }
         | Event::TransactionsResigned { .. }
         | Event::ControllerSilent { .. }
+        | Event::Denied { .. }
+        | Event::PeerRefused { .. }
         | Event::ConnectionClosed { .. } => None,
     }
 }

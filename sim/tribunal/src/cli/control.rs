@@ -34,8 +34,9 @@ pub(super) fn serve(
                 })?;
             let metrics =
                 metrics.map(|address| format!("metrics: http://{address}/metrics\n")).unwrap_or_default();
+            let secure = super::serve::secure_line(stage.secured(), stage.bootstrap(0))?;
             streams.show(&format!(
-                "ready: bootstrap.servers={}\ncontrol: http://127.0.0.1:{port}\n{metrics}",
+                "ready: bootstrap.servers={}\ncontrol: http://127.0.0.1:{port}\n{secure}{metrics}",
                 stage.bootstrap(0)
             ))?;
             stopped.recv().await;

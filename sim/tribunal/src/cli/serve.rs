@@ -11,8 +11,8 @@ use tribunal_engine::driver::real::{FileLimit, Publish};
 use tribunal_engine::id::NodeId;
 use tribunal_exporter::{Board, Server};
 use tribunal_serve::{
-    ClusterPlan, Data, Ending, Interrupt, Interrupts, Level, NodePlan, Open, Problem, Running, ServeError,
-    ServerProperties, Wake, hear_at, start_log, use_small_pages,
+    ClusterPlan, Data, Ending, Interrupt, Interrupts, Level, NodePlan, Open, Problem, Running, Secured,
+    ServeError, ServerProperties, Wake, hear_at, start_log, use_small_pages,
 };
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_stage::Options;
@@ -31,6 +31,7 @@ Examples:
   tribunal serve --brokers 6 --racks a,b,c           two brokers in each of three racks
   tribunal serve --metrics 9404                      let Prometheus scrape 127.0.0.1:9404
   tribunal serve --control 9090                      inject faults from tests (docs/control-port.md)
+  tribunal serve --secure ./secure                   require TLS and a login, with ACLs (docs/security.md)
   tribunal serve --judge                             use the defaults that Kafka client test suites expect
   tribunal serve --node 1 --config server.properties run one node of a multi-process cluster
 
@@ -85,6 +86,10 @@ pub(super) struct Arguments {
     /// Open a control port on 127.0.0.1, to inject faults and inspect the cluster from tests. 0: any free port
     #[arg(long, value_name = "PORT", conflicts_with_all = ["node", "data"])]
     control: Option<u16>,
+    /// Require TLS and a login (SASL_SSL), with ACLs. Certificates, users and client settings are written to DIR, and reused. Default:
+    /// `secure` in the data directory
+    #[arg(long, value_name = "DIR", conflicts_with = "node")]
+    secure: Option<Option<PathBuf>>,
     /// Shut down when stdin ends, so that the cluster does not outlive the process that started it
     #[arg(long)]
     while_stdin: bool,
@@ -119,6 +124,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     };
     let brokers = open.bootstrap();
     let bootstrap: Vec<String> = brokers.iter().map(ToString::to_string).collect();
+    let secure = secure_line(open.secured.as_ref(), &bootstrap.join(","))?;
     let mut running = match Running::start(open, &hear_at(&brokers), publish.as_ref()) {
         Ok(running) => running,
         Err(error) => {
@@ -129,7 +135,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let waker = running.waker();
     on_end(arguments.while_stdin, move || waker.send(Wake::Interrupted).is_ok())?;
     if running.wait_until_ready() {
-        writeln!(streams.out, "ready: bootstrap.servers={}", bootstrap.join(","))?;
+        write!(streams.out, "ready: bootstrap.servers={}\n{secure}", bootstrap.join(","))?;
         if let Some(address) = metrics {
             writeln!(streams.out, "metrics: http://{address}/metrics")?;
         }
@@ -141,6 +147,15 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         Ending::Failed => Exit::Usage,
         Ending::Bug => Exit::Internal,
     })
+}
+
+/// With `--secure`, writes the settings of clients, and returns the line that says where they are.
+pub(super) fn secure_line(secured: Option<&Secured>, bootstrap: &str) -> io::Result<String> {
+    let directory = secured.map(|secured| secured.write_client_settings(bootstrap)).transpose();
+    let directory = directory.map_err(|error| {
+        io::Error::other(format!("cannot write the client settings of --secure: {error}"))
+    })?;
+    Ok(directory.map(|directory| format!("secure: {}\n", directory.display())).unwrap_or_default())
 }
 
 /// Starts the server for `--metrics`, and answers where it listens.
@@ -175,8 +190,14 @@ fn plan(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Option<P
             let controllers = arguments.controllers.as_ref().and_then(|count| count.parse().ok());
             // With a control port, clients reach the brokers through a gateway, which has the ports.
             let port = if arguments.control.is_some() { 0 } else { arguments.port };
-            ClusterPlan::new(arguments.brokers, controllers, port, properties, arguments.judge)
-                .and_then(|plan| plan.with_racks(&arguments.racks))
+            let plan = |properties| {
+                ClusterPlan::new(arguments.brokers, controllers, port, properties, arguments.judge)
+            };
+            let plan = match &arguments.secure {
+                Some(directory) => ClusterPlan::secure(directory.clone(), properties, plan),
+                None => plan(properties),
+            };
+            plan.and_then(|plan| plan.with_racks(&arguments.racks))
                 .map(|plan| Planned::Cluster(Box::new(plan), data))
         }
     };

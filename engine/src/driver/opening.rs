@@ -1,4 +1,4 @@
-//! What comes before a connection's first request: TLS, the broker's versions, and the login.
+//! What comes before the first request on a connection to a broker or a controller: TLS, its versions, and the login.
 
 use std::io;
 
@@ -6,8 +6,6 @@ use bytes::BytesMut;
 use tokio::io::AsyncWriteExt as _;
 use tribunal_security::{Credentials, Security};
 
-use super::{ConnectionError, Timeouts, io_error, malformed};
-use crate::client::signal::within;
 use crate::driver::platform::receive_frame;
 use crate::driver::{Clock as _, Network, Platform};
 use crate::error::ErrorCode;
@@ -26,31 +24,86 @@ const SESSION_SHARE: f64 = 0.85;
 /// How a TLS alert begins.
 const TLS_ALERT: [u8; 2] = [0x15, 0x03];
 
-pub(super) type Stream<P> = <<P as Platform>::Network as Network>::Stream;
+/// How long a connection is waited for.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timeouts {
+    /// For the connection itself (`socket.connection.setup.timeout.ms`).
+    pub(crate) connect: Duration,
+    /// For the broker's word on its versions (`request.timeout.ms`).
+    pub(crate) request: Duration,
+}
+
+/// Why a connection could not be made or was lost.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum ConnectionError {
+    /// The other side refused, or cannot be reached.
+    #[error("cannot connect: {0}")]
+    Connect(io::ErrorKind),
+    /// Connecting, or agreeing on versions, took too long.
+    #[error("connecting timed out")]
+    ConnectTimeout,
+    /// The other side closed the connection.
+    #[error("the broker closed the connection")]
+    Disconnected,
+    /// The socket failed.
+    #[error("connection lost: {0}")]
+    Io(io::ErrorKind),
+    /// A request was not answered within `request.timeout.ms`.
+    #[error("{0:?} was not answered in time")]
+    RequestTimeout(ApiKey),
+    /// What came cannot be read, or answers another request.
+    #[error("malformed response: {0}")]
+    Malformed(String),
+    /// The broker and this client share no version of the API. The connection stays open.
+    #[error("the broker speaks no version of {0:?} that this client speaks")]
+    Unsupported(ApiKey),
+    /// A login or a certificate was refused, or the listener has another `security.protocol`. The client makes no more connections.
+    #[error("{0}")]
+    Refused(String),
+    /// The client itself closed the connection.
+    #[error("connection closed by the client")]
+    Closed,
+}
+
+pub(crate) fn io_error(error: &io::Error) -> ConnectionError {
+    match error.kind() {
+        io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset => {
+            ConnectionError::Disconnected
+        }
+        kind => ConnectionError::Io(kind),
+    }
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "the shape map_err wants")]
+pub(crate) fn malformed(problem: impl ToString) -> ConnectionError {
+    ConnectionError::Malformed(problem.to_string())
+}
+
+pub(crate) type Stream<P> = <<P as Platform>::Network as Network>::Stream;
 
 /// A connection that is ready for requests.
-pub(super) struct Opened<P: Platform> {
-    pub(super) stream: Stream<P>,
-    pub(super) versions: ApiVersionsResponse,
+pub(crate) struct Opened<P: Platform> {
+    pub(crate) stream: Stream<P>,
+    pub(crate) versions: ApiVersionsResponse,
     /// When to log in again (KIP-368).
-    pub(super) next_login: Option<Instant>,
+    pub(crate) next_login: Option<Instant>,
 }
 
 /// One client's way to one broker.
-pub(super) struct Opening<'a, P: Platform> {
-    pub(super) platform: &'a P,
-    pub(super) endpoint: &'a Endpoint,
-    pub(super) client_id: &'a str,
-    pub(super) security: &'a Security,
-    pub(super) timeouts: Timeouts,
+pub(crate) struct Opening<'a, P: Platform> {
+    pub(crate) platform: &'a P,
+    pub(crate) endpoint: &'a Endpoint,
+    pub(crate) client_id: &'a str,
+    pub(crate) security: &'a Security,
+    pub(crate) timeouts: Timeouts,
 }
 
 impl<P: Platform> Opening<'_, P> {
-    pub(super) async fn open(&self) -> Result<Opened<P>, ConnectionError> {
+    pub(crate) async fn open(&self) -> Result<Opened<P>, ConnectionError> {
         let clock = self.platform.clock();
-        let connected = within(clock, self.timeouts.connect, self.connect()).await;
+        let connected = clock.timeout(self.timeouts.connect, self.connect()).await.ok();
         let mut stream = connected.ok_or(ConnectionError::ConnectTimeout)??;
-        let agreed = within(clock, self.timeouts.request, self.agree(&mut stream)).await;
+        let agreed = clock.timeout(self.timeouts.request, self.agree(&mut stream)).await.ok();
         let versions = agreed.ok_or(ConnectionError::ConnectTimeout)??;
         let next_login = match self.security.credentials() {
             Some(_) => Box::pin(self.log_in(&mut stream, &versions, true)).await?,
@@ -148,7 +201,7 @@ impl<P: Platform> Opening<'_, P> {
     }
 
     /// Logs in on a connection without requests, and returns when to do so again.
-    pub(super) async fn log_in(
+    pub(crate) async fn log_in(
         &self,
         stream: &mut Stream<P>,
         versions: &ApiVersionsResponse,
@@ -171,8 +224,11 @@ impl<P: Platform> Opening<'_, P> {
                 None => Err(ConnectionError::Disconnected),
             }
         };
-        let session =
-            within(clock, self.timeouts.request, login).await.ok_or(ConnectionError::ConnectTimeout)??;
+        let session = clock
+            .timeout(self.timeouts.request, login)
+            .await
+            .ok()
+            .ok_or(ConnectionError::ConnectTimeout)??;
         Ok((!session.is_zero()).then(|| began.after(session.mul_f64(SESSION_SHARE))))
     }
 
@@ -208,7 +264,7 @@ impl<P: Platform> Opening<'_, P> {
 
     /// A broker closes a connection without a word if the client has the wrong `security.protocol`, as it does when it stops. To tell
     /// the two apart, this asks the listener on another connection, without any secret.
-    pub(super) async fn diagnose(&self, has_opened: bool) -> Option<ConnectionError> {
+    pub(crate) async fn diagnose(&self, has_opened: bool) -> Option<ConnectionError> {
         let (encrypts, logs_in) = (self.security.tls().is_some(), self.security.credentials().is_some());
         if encrypts && !has_opened {
             Opening { security: &Security::default(), ..*self }.open().await.ok()?;
@@ -218,7 +274,7 @@ impl<P: Platform> Opening<'_, P> {
         }
         let Opened { mut stream, versions, .. } = self.open().await.ok()?;
         let asking = self.shake_hands(&mut stream, &versions, "");
-        let response = within(self.platform.clock(), self.timeouts.request, asking).await?.ok()??;
+        let response = self.platform.clock().timeout(self.timeouts.request, asking).await.ok()?.ok()??;
         let finding = format!("its listener requires a login with {}", listed(&response));
         (response.error == ErrorCode::UnsupportedSaslMechanism)
             .then(|| self.wrong_protocol(encrypts, true, &finding))
