@@ -226,12 +226,13 @@ part_mirror() {
 
 part_security() {
     build "$1"
+    quietly engine/tests/kafka/secured.sh "$tribunal"
     if [ "$1" = sample ]; then
         quietly engine/security/tests/run.sh "$tribunal" target/debug/examples
         return
     fi
     cargo build --release --locked --bin tribunal --example secured
-    engine/security/tests/run.sh "$tribunal" target/release/examples clients database.Local database.Remote
+    engine/security/tests/run.sh "$tribunal" target/release/examples clients served database.Local database.Remote
 }
 
 part_try() {

@@ -52,6 +52,11 @@ static rd_kafka_t *start(rd_kafka_type_t kind, const char **settings) {
     char why[256];
     rd_kafka_conf_t *config = rd_kafka_conf_new();
     for (; *settings; settings += 2) need(!rd_kafka_conf_set(config, settings[0], settings[1], why, sizeof why), why);
+    const char *trusted = getenv("BENCH_CERTIFICATE");
+    if (trusted) {
+        need(!rd_kafka_conf_set(config, "security.protocol", "SSL", why, sizeof why), why);
+        need(!rd_kafka_conf_set(config, "ssl.ca.location", trusted, why, sizeof why), why);
+    }
     if (kind == RD_KAFKA_PRODUCER) rd_kafka_conf_set_dr_msg_cb(config, answered);
     rd_kafka_t *client = rd_kafka_new(kind, config, why, sizeof why);
     need(client != NULL, why);

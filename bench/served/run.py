@@ -106,6 +106,22 @@ def free_ports(count):
         return [held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
 
 
+def use_tls(folder):
+    """Makes a certificate, which the nodes and client.c then find in the environment."""
+    file = f"{folder}/server.pem"
+    subject = ["-subj", "/CN=broker", "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE"]
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", file, "-out", file, *subject], check=True, capture_output=True)
+    os.environ["BENCH_CERTIFICATE"] = file
+
+
+def tls_settings():
+    """Clients and followers use TLS, and controllers do not."""
+    if not (file := os.environ.get("BENCH_CERTIFICATE")):
+        return ""
+    stores = "".join(f"ssl.{store}.type=PEM\nssl.{store}.location={file}\n" for store in ["keystore", "truststore"])
+    return f"{stores}listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT\ninter.broker.listener.name=PLAINTEXT\n"
+
+
 @contextlib.contextmanager
 def cluster(command, count):
     """Gives the address of a broker and the ids of the processes. `command` says how a node starts from its file and its port."""
@@ -119,7 +135,7 @@ def cluster(command, count):
                 f"node.id={node}\nprocess.roles=broker,controller\nlog.dirs={folder}/{node}\n"
                 f"listeners=PLAINTEXT://127.0.0.1:{ports[node - 1]},CONTROLLER://127.0.0.1:{ports[-node]}\n"
                 f"controller.listener.names=CONTROLLER\ncontroller.quorum.voters={voters}\n"
-                "auto.create.topics.enable=false\nlog.segment.delete.delay.ms=1000\n"
+                "auto.create.topics.enable=false\nlog.segment.delete.delay.ms=1000\n" + tls_settings()
             )
             # A node ends with this script, even if that is killed.
             tied = ["setpriv", "--pdeathsig", "KILL", *command(node, file, ports[node - 1])]
@@ -277,6 +293,7 @@ def main():
     parser.add_argument("--all", action="store_true", help="every combination of size, partitions, replicas, acks and fsync")
     parser.add_argument("--noida", metavar="BINARY", help="compare one node with this noida-db, instead of three with Apache Kafka")
     parser.add_argument("--only", metavar="TEXT", default="", help="only the loads whose name has this text")
+    parser.add_argument("--tls", action="store_true", help="1000 B and 100 B, with TLS to clients and between brokers")
     count = {"type": int, "choices": range(1, 100), "metavar": "N"}
     parser.add_argument("--rounds", default=3, help="rounds on each cluster, after those that warm it up (default: 3)", **count)
     parser.add_argument("--clusters", help='clusters of each broker (default: 3 for the rows down to "all of these", 1 for others)', **count)
@@ -300,6 +317,10 @@ def main():
     name, peer, nodes, warming = "Apache Kafka", kafka, 3, WARMING
     if given.noida:
         name, peer, nodes, warming, series = "noida-db", noida, 1, [], [(librdkafka, ALONE)]
+    if given.tls:
+        certificates = tempfile.TemporaryDirectory()
+        use_tls(certificates.name)
+        warming, series = [case for case in WARMING if case not in MANY], [(librdkafka, USUAL[:2])]
     series = [(client, chosen) for client, some in series if (chosen := [case for case in some if given.only in str(case)])]
     if not series:
         parser.error(f"no load has {given.only!r} in its name; bench/figures.md has the names")

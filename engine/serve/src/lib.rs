@@ -34,3 +34,4 @@ pub use node_file::NodePlan;
 pub use properties::{Given, Origin, Problem, ServerProperties};
 pub use running::{Ending, Running, Wake};
 pub use secure::Secured;
+pub use security::is_setting as is_security_setting;

@@ -13,7 +13,8 @@ pub(super) const SUPER_USERS: &str = "super.users";
 pub(super) const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 
 /// Whether a setting is about TLS, SASL or the authorizer, with or without the prefixes of a listener and a mechanism.
-pub(super) fn is_setting(name: &str) -> bool {
+#[must_use]
+pub fn is_setting(name: &str) -> bool {
     let own = name.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.')).map(|(_, own)| own);
     let name = own.unwrap_or(name);
     let others = [

@@ -1,7 +1,9 @@
 //! DescribeAcls, CreateAcls and DeleteAcls.
 
 use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
 
+use super::rights::is_at;
 use crate::config::BrokerConfig;
 use crate::error::ErrorCode;
 use crate::message::{
@@ -38,16 +40,20 @@ fn check_filter(filter: &AclFilter) -> Result<(), Refusal> {
 }
 
 fn check_acl(Acl { pattern, entry }: &Acl) -> Result<(), Refusal> {
-    if pattern.resource_type <= ResourceType::Any
-        || pattern.pattern_type <= PatternType::Match
-        || entry.operation <= AclOperation::Any
-        || entry.permission <= AclPermission::Any
+    if pattern.resource_type == ResourceType::Unknown
+        || pattern.pattern_type == PatternType::Unknown
+        || entry.operation == AclOperation::Unknown
+        || entry.permission == AclPermission::Unknown
     {
-        invalid("An ACL needs one resource type, pattern type, operation and permission.")
+        invalid("The ACL has an unknown type, operation or permission.")
     } else if pattern.resource_type == ResourceType::Cluster && pattern.name != ResourcePattern::CLUSTER {
         invalid("The name of the cluster resource is kafka-cluster.")
     } else if pattern.name.is_empty() {
         invalid("The name of the resource is empty.")
+    } else if entry.host.is_empty()
+        || entry.host.contains('/') && is_at(&entry.host, Ipv4Addr::LOCALHOST.into()).is_none()
+    {
+        invalid("A host is an address, a subnet such as 10.0.0.0/8, or *.")
     } else if !entry.principal.contains(':') {
         invalid("A principal has the form User:NAME.")
     } else {
@@ -75,8 +81,19 @@ pub(crate) fn create(
     request: &CreateAclsRequest,
 ) -> (Vec<MetadataRecord>, CreateAclsResponse) {
     let mut new = BTreeSet::new();
+    // As in Kafka, a filter among them refuses all.
+    let is_filter = |Acl { pattern, entry }: &Acl| {
+        pattern.resource_type == ResourceType::Any
+            || matches!(pattern.pattern_type, PatternType::Any | PatternType::Match)
+            || entry.operation == AclOperation::Any
+            || entry.permission == AclPermission::Any
+    };
+    let whole = match request.acls.iter().any(is_filter) {
+        true => invalid("ANY and MATCH are for filters, so no ACL of this request is created."),
+        false => has_room(request.acls.len()),
+    };
     let results = request.acls.iter().map(|acl| {
-        let checked = has_authorizer(config).and(has_room(request.acls.len())).and(check_acl(acl));
+        let checked = has_authorizer(config).and(whole.clone()).and(check_acl(acl));
         new.extend((checked.is_ok() && !acls.contains(acl)).then(|| acl.clone()));
         checked.err().unwrap_or((ErrorCode::None, Some(String::new())))
     });

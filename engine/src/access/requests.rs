@@ -15,9 +15,12 @@ use crate::message::{
     OffsetOutcome, Request, ResourcePattern, ResourceType, Response, TopicRef, TransactionOutcome,
     any_refusal, served_by,
 };
+use crate::record::BatchWriter;
 
 /// The first version of AddPartitionsToTxn that only brokers send.
 const OF_BROKERS: i16 = 4;
+/// The first version of OffsetFetch that has an error for the whole group.
+const WITH_GROUP_ERROR: i16 = 2;
 
 /// What becomes of a request. `None` stands for a request that has no response.
 pub(super) enum Decision {
@@ -125,7 +128,14 @@ impl Check<'_> {
         let transaction = |id: &str| self.need(Write, TransactionalId, id);
         let group = |id: &str| self.need(Read, Group, id);
         match request {
-            Request::Produce(request) => request.transactional_id.as_deref().map_or(Ok(()), transaction),
+            Request::Produce(request) => {
+                let mut writers = request.partitions.iter().filter_map(|part| BatchWriter::of(part.records.as_ref()?));
+                match &request.transactional_id {
+                    _ if !writers.any(|writer| writer.is_transactional) => Ok(()),
+                    Some(id) => transaction(id),
+                    None => Err(ErrorCode::TransactionalIdAuthorizationFailed),
+                }
+            }
             Request::Fetch(request) if is_controller || request.replica.0 >= 0 => self.cluster(ClusterAction),
             Request::OffsetCommit(request) => group(&request.group_id),
             Request::JoinGroup(request) => group(&request.group_id),
@@ -220,6 +230,7 @@ impl Check<'_> {
             Request::AddPartitionsToTxn(_) if self.version >= OF_BROKERS => {
                 Some(AddPartitionsToTxnResponse { error, transactions: Vec::new() }.into())
             }
+            Request::JoinGroup(_) => refuse(&Request::of(request.key()), error),
             _ => refuse(request, error),
         }
     }
@@ -384,8 +395,14 @@ impl Check<'_> {
     }
 
     fn offset_fetch(&self, request: &mut OffsetFetchRequest) -> Decision {
-        let of_groups =
+        let mut of_groups =
             each!(request.groups, |group: &OffsetFetchGroup| self.need(Describe, Group, &group.group_id));
+        if let Decision::Partly(Some(Response::OffsetFetch(refused)))
+        | Decision::Refused(Some(Response::OffsetFetch(refused))) = &mut of_groups
+            && self.version >= WITH_GROUP_ERROR
+        {
+            refused.groups.iter_mut().for_each(|group| group.partitions.clear());
+        }
         let of_groups = match of_groups {
             Decision::Refused(_) => return of_groups,
             Decision::Partly(refused) => refused,

@@ -58,7 +58,8 @@ impl<'a> Rights<'a> {
     fn is_meant(&self, entry: &AclEntry) -> bool {
         let all = ResourcePattern::WILDCARD;
         entry.principal.strip_prefix("User:").is_some_and(|user| user == self.user || user == all)
-            && (entry.host == all || self.address.is_some_and(|address| entry.host.parse() == Ok(address)))
+            && (entry.host == all
+                || self.address.is_some_and(|address| is_at(&entry.host, address) == Some(true)))
     }
 
     pub(super) fn has_on_cluster(&self, operation: AclOperation) -> bool {
@@ -81,7 +82,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Like [`Rights::has`], for what the client has asked for: a denial is logged.
-    pub(super) fn need(&self, operation: AclOperation, kind: ResourceType, name: &str) -> bool {
+    pub(crate) fn need(&self, operation: AclOperation, kind: ResourceType, name: &str) -> bool {
         let has = self.has(operation, kind, name);
         if !has {
             self.denied.get_or_init(|| (operation, kind, name.to_owned()));
@@ -89,7 +90,7 @@ impl<'a> Rights<'a> {
         has
     }
 
-    pub(super) fn denial(self) -> Option<Event> {
+    pub(crate) fn denial(self) -> Option<Event> {
         let (operation, kind, name) = self.denied.into_inner()?;
         let from = self.address.map(|address| format!(" from {address}")).unwrap_or_default();
         let what = format!("User:{}{from} is denied {operation:?} on {kind:?} {name}", self.user);
@@ -104,6 +105,19 @@ impl<'a> Rights<'a> {
                 !(0..=AclOperation::TwoPhaseCommit as i8).filter(lacks).map(|code| 1 << code).sum::<i32>();
         }
     }
+}
+
+/// Whether an address is that of `host`, or in its subnet. None if `host` is neither an address nor a subnet.
+pub(super) fn is_at(host: &str, address: IpAddr) -> Option<bool> {
+    let bits = |address| match address {
+        IpAddr::V4(address) => (u128::from(address.to_bits()), 32),
+        IpAddr::V6(address) => (address.to_bits(), 128u32),
+    };
+    let (network, prefix) =
+        host.split_once('/').map_or((host, None), |(network, prefix)| (network, Some(prefix)));
+    let ((network, width), (address, own_width)) = (bits(network.parse().ok()?), bits(address));
+    let free = width.checked_sub(prefix.map_or(Ok(width), str::parse).ok()?)?;
+    Some(width == own_width && (network ^ address).unbounded_shr(free) == 0)
 }
 
 /// An allow also covers the description of what it allows. A deny does not.

@@ -236,7 +236,7 @@ impl Controller {
                 let problem = format!("`{name}` cannot be changed while the broker runs");
                 return Err((ErrorCode::InvalidRequest, problem));
             }
-            None if name.starts_with("listener.name.") && *operation != ConfigOperation::Delete => {
+            None if name.starts_with("listener.name.") && [".ssl.", ".sasl."].iter().any(|part| name.contains(part)) && *operation != ConfigOperation::Delete => {
                 let problem = format!("`{name}` cannot be changed while the broker runs");
                 return Err((ErrorCode::InvalidRequest, problem));
             }

@@ -64,7 +64,7 @@ impl TopicIds {
     pub(crate) fn put_back(&self, response: &mut Response) {
         let id_of = |name: &mut TopicName, error: &mut ErrorCode| {
             if name.stands_for().is_some() {
-                *error = ErrorCode::UnknownTopicId;
+                *error = if error.is_denial() { *error } else { ErrorCode::UnknownTopicId };
             } else {
                 *name = TopicName::standing_for(self.0.get(name).copied().unwrap_or_default());
             }

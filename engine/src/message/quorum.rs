@@ -230,6 +230,11 @@ fn only_one(io: &mut Io<'_>) -> Outcome {
 /// Whether an error of the whole answer, which only others send, stands for that of the partition: then nothing follows.
 fn is_refused(io: &mut Io<'_>, error: &mut ErrorCode) -> Result<bool, Malformed> {
     let mut whole = ErrorCode::None;
+    if !io.fills() && *error == ErrorCode::ClusterAuthorizationFailed {
+        error.exchange(io)?;
+        io.count(0)?;
+        return io.end().map(|()| true);
+    }
     whole.exchange(io)?;
     if whole.is_error() {
         *error = whole;

@@ -6,7 +6,7 @@ use std::fmt;
 use bytes::Bytes;
 
 use super::acls::codes;
-use crate::codec::{in_a_struct_or_null, wire};
+use crate::codec::{Io, Outcome, Wire as _, wire};
 use crate::error::ErrorCode;
 
 codes! {
@@ -105,8 +105,12 @@ pub struct AlteredUser {
     pub error_message: Option<String>,
 }
 
+fn names_in_structs(io: &mut Io<'_>, names: &mut Option<Vec<String>>) -> Outcome {
+    io.list_or_null(names, |name, io| name.exchange(io).and_then(|()| io.end()))
+}
+
 wire! {
-    DescribeUserScramCredentialsRequest { users via in_a_struct_or_null }
+    DescribeUserScramCredentialsRequest { users via names_in_structs }
     DescribeUserScramCredentialsResponse throttled(0..) { error, error_message, results }
     DescribedUser { user, error, error_message, credentials }
     AlterUserScramCredentialsRequest { deletions, upsertions }

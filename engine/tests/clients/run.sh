@@ -4,7 +4,7 @@
 #     engine/tests/clients/run.sh [TRIBUNAL [SCRIPT...]]
 #
 # TRIBUNAL is the binary (default: target/release/tribunal, built if it is not there); SCRIPT is one or more of java, go, kcat,
-# confluent, kafka_python, groups, exactly_once, startup, restart, slow_disk, connected, connected-fifty, kill9, kill9-ten, kill9-combined,
+# confluent, kafka_python, groups, secured, exactly_once, startup, restart, slow_disk, connected, connected-fifty, kill9, kill9-ten, kill9-combined,
 # many_partitions. `timed` stands for those from startup to connected, which need a quiet machine; `untimed` for those from java to
 # exactly_once, and kill9. The default is both. Clients are installed from their packages into target/clients, once; Java, Maven and Go
 # have to be here. Everything runs on loopback, on ports the system chose, and is bounded in time.
@@ -18,7 +18,7 @@ scripts=()
 for script in "$@"; do
     case $script in
         timed) scripts+=(startup restart slow_disk connected) ;;
-        untimed) scripts+=(java go kcat confluent kafka_python groups exactly_once kill9) ;;
+        untimed) scripts+=(java go kcat confluent kafka_python groups secured exactly_once kill9) ;;
         *) scripts+=("$script") ;;
     esac
 done
@@ -155,6 +155,15 @@ for script in "${scripts[@]}"; do
             kcat=$(kcat_client)
             step "groups of three" env PYTHONPATH="$confluent:$folder" timeout 500 python3 "$here/consumer_groups.py" \
                 "$tribunal" "$kcat"
+            ;;
+        secured)
+            confluent=$(python_client "confluent-kafka-$confluent_version" "confluent-kafka==$confluent_version")
+            folder=$(python_client "kafka-python-$kafka_python_version" "kafka-python==$kafka_python_version" \
+                lz4 zstandard python-snappy)
+            mkdir -p "$cache/go"
+            (cd "$here/go" && timeout 600 go build -o "$cache/go/" ./secured)
+            step secured env PYTHONPATH="$confluent:$folder" timeout 500 python3 "$here/secured.py" \
+                "$tribunal" "$("$here/../kafka/jars.sh")" "$cache/go/secured" "$(kcat_client)"
             ;;
         exactly_once)
             # The older confluent-kafka has no build for a later Python.

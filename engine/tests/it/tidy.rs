@@ -47,7 +47,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("quorum", &["record", "log", "storage", "metadata", "machine"]),
     ("group", &[]),
     ("transaction", &["codec"]),
-    ("access", &["metadata", "machine", "wire"]),
+    ("access", &["record", "metadata", "machine", "wire"]),
     ("controller", &["access", "log", "metadata", "machine", "quorum", "storage", "wire"]),
     (
         "broker",

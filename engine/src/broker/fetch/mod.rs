@@ -365,6 +365,7 @@ impl Broker {
             }
             plan.add(self, &fetch.reader, fetch.limits, target, verdicts.get(place));
         }
+        plan.denial = rights.and_then(|rights| rights.denial().map(Box::new));
         plan
     }
 
@@ -372,6 +373,9 @@ impl Broker {
         let (PendingFetch { context, reader, session, .. }, answered) = (fetch, plan.answers);
         if !reader.is_consumer() {
             self.note_follower_served(now.mono);
+        }
+        if let Some(denial) = plan.denial {
+            effects.note(*denial);
         }
         if plan.reads.is_empty() {
             return self.answer_fetch(now, context, *session, answered, effects);

@@ -9,6 +9,7 @@ use super::session::{Answered, Place, TopicKey, Wanted};
 use crate::access::Rights;
 use crate::broker::Broker;
 use crate::error::ErrorCode;
+use crate::event::Event;
 use crate::id::{NodeId, TopicPartition};
 use crate::log::ReadPlan;
 use crate::message::{AclOperation, DivergingEpoch, FetchedPartition, LeaderIdAndEpoch, ResourceType};
@@ -67,7 +68,7 @@ impl Target {
             TopicKey::Name(name) => Some(name),
             TopicKey::Id(_) => self.partition.as_ref().map(|partition| &partition.topic),
         };
-        name.is_none_or(|name| rights.has(AclOperation::Read, ResourceType::Topic, name.as_str()))
+        name.is_none_or(|name| rights.need(AclOperation::Read, ResourceType::Topic, name.as_str()))
     }
 }
 
@@ -118,6 +119,8 @@ pub(super) struct Plan {
     pub(super) held_back: Vec<Place>,
     /// There is something to say at once: an error, a divergence, another replica to ask.
     pub(super) urgent: bool,
+    /// What the consumer was denied, for the log.
+    pub(super) denial: Option<Box<Event>>,
 }
 
 impl Plan {

@@ -96,10 +96,11 @@ impl<N: Network, C: Clock> Connection<N, C> {
         mut wire: Wire<'_>,
     ) -> Result<(), End> {
         let mut login: Option<(&'static str, Exchange<'_>)> = None;
+        let mut has_versions = false;
         loop {
             let (header, request) = self.next_of_login(sasl, first.take(), &mut wire).await?;
             let response: Response = match (request, &mut login) {
-                (request @ Request::ApiVersions(_), None) => {
+                (request @ Request::ApiVersions(_), None) if !std::mem::replace(&mut has_versions, true) => {
                     let context = self.context(header, wire.client_id.clone());
                     self.inbox.send(Mail::Input { input: Input::Request { context, request }, bytes: 0 });
                     self.open.add(header, None);

@@ -225,6 +225,7 @@ fn q14_describe_cluster_is_advertised_with_endpoint_types() {
 /// A response to ApiVersions as a broker sends it.
 fn told_versions(version: i16) -> ApiVersionsResponse {
     let reached = Reached {
+        has_security: false,
         listener: Listener::Broker,
         node: NodeId(1),
         cluster_id: "c",

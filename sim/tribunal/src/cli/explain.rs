@@ -214,6 +214,9 @@ fn first_sentence(text: &str) -> &str {
 fn other_setting(other: &kafka::KafkaSetting) -> String {
     let here = match in_millis(other.name, "") {
         Some((millis, _)) => format!("The same as {millis} in a larger unit."),
+        None if tribunal_serve::is_security_setting(other.name) => {
+            "It has no effect in a scenario. For `tribunal serve`, see docs/security.md.".to_owned()
+        }
         None if is_missed(other.name) => "It is not supported.".to_owned(),
         None => "It has no effect in a scenario. `tribunal serve` lists the settings that it does not use."
             .to_owned(),

@@ -13,10 +13,10 @@ fn allowed(name: &str) -> Option<String> {
     let names = match name {
         "process" | "results" | "security" => "",
         "engine" => "security",
-        "connect" => "engine security",
-        "exporter" | "streams" | "runtime" | "serve" | "settings" | "worlds" => "engine",
+        "connect" | "serve" => "engine security",
+        "exporter" | "streams" | "runtime" | "settings" | "worlds" => "engine",
         "mirror" | "capture-model" => "engine connect",
-        "stage" => "engine serve",
+        "stage" => "engine security serve",
         "mirror-model" => "engine mirror",
         "stream-model" => "engine streams",
         "reports" => "results",

@@ -560,9 +560,7 @@ fn every_bad_setting_is_named_at_once_with_its_place() {
     for expected in [
         &format!("{name}:2: unknown broker setting `num.partition`\n  help: did you mean `num.partitions`?"),
         &format!("{name}:3: `min.insync.replicas` = `none`: expected a whole number"),
-        &format!(
-            "{name}:4: `authorizer.class.name` cannot be used here\n  help: this setting is not supported"
-        ),
+        &format!("{name}:4: `authorizer.class.name` cannot be used here\n  help: add --secure"),
         "--config node.id=1: `node.id` cannot be used here\n  help: this is a per-node setting",
         "--config fetch.max.bytes=1: `fetch.max.bytes` = `1`: expected a number from 1024",
     ] {

@@ -34,6 +34,16 @@ class Cluster:
             raise TribunalError("the cluster did not start; its message is on stderr")
         self.bootstrap_servers: str = ready.partition("=")[2].strip()
         self.control: str = control.partition(" ")[2].strip()
+        self.secure_directory: Path | None = None
+        if self._process.stdout and any(option.partition("=")[0] == "--secure" for option in options):
+            self.secure_directory = Path(self._process.stdout.readline().partition(" ")[2].rstrip("\n"))
+
+    def client_settings(self, user: str = "app") -> dict[str, str]:
+        """What confluent-kafka needs to connect. With `--secure`, it logs in as `app` or `admin`."""
+        if self.secure_directory is None:
+            return {"bootstrap.servers": self.bootstrap_servers}
+        lines = (self.secure_directory / f"{user}.conf").read_text(encoding="utf-8").splitlines()
+        return dict(line.split("=", 1) for line in lines)
 
     def close(self) -> None:
         """Stops the cluster, and removes its data."""

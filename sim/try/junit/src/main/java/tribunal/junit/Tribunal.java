@@ -9,11 +9,14 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -35,6 +38,8 @@ public final class Tribunal implements BeforeAllCallback, AfterEachCallback, Aft
     private Process process;
     private String bootstrapServers;
     private String control;
+    /** Null without {@code --secure}. */
+    private Path secureDirectory;
     /** Nested test classes share the cluster. */
     private int classes;
 
@@ -59,6 +64,9 @@ public final class Tribunal implements BeforeAllCallback, AfterEachCallback, Aft
         if (port == null) throw new IOException("the cluster did not start; its message is on stderr");
         bootstrapServers = ready.substring(ready.indexOf('=') + 1);
         control = port.substring(port.indexOf(' ') + 1);
+        if (command.stream().anyMatch(option -> option.split("=")[0].equals("--secure"))) {
+            secureDirectory = Path.of(lines.readLine().split(" ", 2)[1]);
+        }
     }
 
     @Override
@@ -75,6 +83,24 @@ public final class Tribunal implements BeforeAllCallback, AfterEachCallback, Aft
 
     public String bootstrapServers() {
         return bootstrapServers;
+    }
+
+    /** What a client needs to connect. With {@code --secure}, it logs in as {@code app}. */
+    public Properties clientSettings() {
+        return clientSettings("app");
+    }
+
+    /** The same for the user {@code app} or {@code admin}. */
+    public Properties clientSettings(String user) {
+        Properties settings = new Properties();
+        settings.put("bootstrap.servers", bootstrapServers);
+        if (secureDirectory == null) return settings;
+        try (var file = Files.newInputStream(secureDirectory.resolve(user + ".properties"))) {
+            settings.load(file);
+            return settings;
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
     }
 
     /** Brokers, partitions and groups. */

@@ -1,0 +1,36 @@
+"""An example of a cluster with TLS, logins and ACLs."""
+
+import pytest
+from confluent_kafka import KafkaError, Producer
+from confluent_kafka.admin import AclBinding, AclOperation, AclPermissionType, AdminClient, ResourcePatternType, ResourceType
+from tribunal import Cluster
+
+
+@pytest.fixture(scope="module")
+def kafka_cluster():
+    cluster = Cluster("--secure", "--brokers=1")
+    yield cluster
+    cluster.close()
+
+
+def write(kafka, topic):
+    errors = []
+    producer = Producer(kafka.client_settings())
+    producer.produce(topic, "a book", on_delivery=lambda error, _: errors.append(error and error.code()))
+    producer.flush(30)
+    return errors
+
+
+def test_a_denied_write_fails(kafka):
+    denial = AclBinding(ResourceType.TOPIC, "orders", ResourcePatternType.LITERAL, "User:app", "*", AclOperation.ALL, AclPermissionType.DENY)
+    admin = AdminClient(kafka.client_settings("admin"))
+    admin.create_acls([denial])[denial].result(30)
+    assert write(kafka, "payments") == [None]
+    assert write(kafka, "orders") == [KafkaError.TOPIC_AUTHORIZATION_FAILED]
+
+
+def test_each_test_begins_with_the_initial_users_and_acls(kafka):
+    with kafka.fault("refuse", api="Produce", error="MESSAGE_TOO_LARGE"):
+        assert write(kafka, "orders") == [KafkaError.MSG_SIZE_TOO_LARGE]
+    assert write(kafka, "orders") == [None]
+    kafka.wait("acked == 1")
