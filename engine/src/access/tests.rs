@@ -1,3 +1,5 @@
+//! Tests of the rules, and of what the dialogue with Kafka covers.
+
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;

@@ -1,3 +1,5 @@
+//! Tests of the mechanisms, of tokens and of the settings of a listener.
+
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use rcgen::{CertificateParams, DnType, KeyPair};

@@ -351,6 +351,7 @@ fn q32_flexible_versions_begin_where_kafkas_do() {
         ApiKey::ApiVersions | ApiKey::FindCoordinator | ApiKey::ListGroups => 3,
         ApiKey::AddPartitionsToTxn | ApiKey::AddOffsetsToTxn | ApiKey::EndTxn | ApiKey::TxnOffsetCommit => 3,
         ApiKey::DeleteGroups | ApiKey::SaslAuthenticate => 2,
+        ApiKey::DescribeAcls | ApiKey::CreateAcls | ApiKey::DeleteAcls => 2,
         ApiKey::DeleteRecords | ApiKey::InitProducerId | ApiKey::AlterConfigs => 2,
         ApiKey::AlterReplicaLogDirs
         | ApiKey::DescribeLogDirs
