@@ -281,7 +281,7 @@ pub enum Event {
     /// A connection was closed by us. The client is what it calls itself, if it has said so.
     ConnectionClosed { client_id: Option<String>, reason: String },
     /// The authorizer has denied a request, or a part of it. Only on a served node.
-    Denied { what: String },
+    Denied { what: String, is_of_nodes: bool },
     /// Another node has refused this one's login or certificate, or the other way round. Only on a served node.
     PeerRefused { cause: String },
     /// Comes before [`Event::Recovered`] if the log has records: the last one is of this epoch. That tells which log it is, if
@@ -438,7 +438,7 @@ impl fmt::Display for Event {
             Event::ReplicasInSync => f.write_str("replicas-in-sync"),
             Event::StorageFailed { partition } => write!(f, "storage-failed {partition}"),
             Event::ConnectionClosed { client_id, reason } => Closed(client_id.as_deref(), reason).fmt(f),
-            Event::Denied { what: text } | Event::PeerRefused { cause: text } => f.write_str(text),
+            Event::Denied { what: text, .. } | Event::PeerRefused { cause: text } => f.write_str(text),
             _ => self.fmt_quorum(f),
         }
     }

@@ -109,6 +109,17 @@ impl<P: Platform> Cluster<P> {
             .collect()
     }
 
+    /// Those of these topics that the mirror may not describe. A list of all topics leaves them out without a word.
+    pub(crate) async fn hidden(&self, names: impl Iterator<Item = TopicName>) -> Vec<TopicName> {
+        let names: Vec<TopicName> = names.collect();
+        if names.is_empty() {
+            return names;
+        }
+        let topics =
+            self.ask(async || self.admin.describe_topics(Some(names.clone())).await).await.into_iter();
+        topics.filter(|topic| topic.error.is_denial()).filter_map(|topic| topic.name).collect()
+    }
+
     /// An offset of each partition that still exists.
     pub(crate) async fn offsets(
         &self,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_connect::Error;
 use tribunal_engine::client::NewTopic;
-use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::driver::{Clock as _, Network as _, Platform};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicName;
 use tribunal_engine::message::{MetadataTopic, MorePartitions};
@@ -87,6 +87,15 @@ impl<P: Platform> Shared<P> {
     async fn refresh_topics(&self) -> Result<bool, Error> {
         let (config, mut found) = (&self.config, self.source.topics().await);
         found.retain(|name, _| config.mirrors(name));
+        let named = config.topics.names().map(TopicName::new);
+        // A simulated cluster has no ACLs.
+        let missing =
+            named.filter(|name| P::Network::ENCRYPTS && config.mirrors(name) && !found.contains_key(name));
+        for name in self.source.hidden(missing).await {
+            tracing::error!(
+                "{config}: cannot mirror {name}: TOPIC_AUTHORIZATION_FAILED. Allow Read on that topic"
+            );
+        }
         if let Some(problem) = found.keys().find_map(|name| config.loop_of(name)) {
             return Err(Error::Fatal(problem));
         }

@@ -141,6 +141,22 @@ class Secure(Served):
         process.wait()
         self.assertEqual(self.start("--port=0", f"--data={self.folder / 'data'}").wait(30), 2)
         self.assertIn("was started with --secure", self.log.read_text())
+        self.assertEqual(self.start("--port=0", f"--data={self.folder / 'data'}", f"--secure={self.folder / 'new'}").wait(30), 2)
+        users = self.secure / "users.properties"
+        users.write_text(users.read_text().replace("admin.password=", "admin.password=x"))
+        self.assertEqual(self.start("--port=0", f"--data={self.folder / 'data'}", "--secure").wait(30), 2)
+        self.assertEqual(self.log.read_text().count("was secured with other users"), 2)
+
+    def test_the_status_of_a_mirror_is_unknown_for_a_topic_that_an_acl_hides(self):
+        self.serve("--brokers=1")
+        wait(self.admin.create_topics([NewTopic("orders", 1, 1)]))
+        wait(self.admin.create_acls([acl("orders", "app", AclOperation.ALL, AclPermissionType.DENY)]))
+        flow = {"clusters": "east,west", "east->west.enabled": "true", "east->west.topics": "orders", "west.bootstrap.servers": os.environ["BOOTSTRAP"]}
+        (self.folder / "mirror").write_text(properties({**flow, **{f"east.{name}": value for name, value in self.app.items()}}))
+        status = subprocess.run([os.environ["TRIBUNAL"], "mirror", self.folder / "mirror", "--status"], capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(status.returncode, 1, status)
+        self.assertIn("orders", status.stdout)
+        self.assertIn("cannot be read", status.stdout)
 
     def test_a_revoked_right_ends_reading_and_the_controller_decides_with_the_clients_principal(self):
         self.serve("--brokers=1")
@@ -201,7 +217,7 @@ class Nodes(Served):
             "sasl.enabled.mechanisms": "SCRAM-SHA-512",
             "listener.name.internal.scram-sha-512.sasl.jaas.config": f'{MODULES}.scram.ScramLoginModule required username="node" password="planted-1";',
             "listener.name.clients.sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
-            "listener.name.clients.plain.sasl.jaas.config": f'{MODULES}.plain.PlainLoginModule required user_ann="planted-2";',
+            "listener.name.CLIENTS.plain.sasl.jaas.config": f'{MODULES}.plain.PlainLoginModule required user_ann="planted-2";',
             "sasl.oauthbearer.jwks.endpoint.url": key_set(),
             "connections.max.reauth.ms": 2000,
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

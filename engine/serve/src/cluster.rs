@@ -200,8 +200,8 @@ impl ClusterPlan {
         if let Some(secure) = &self.secure {
             let (secured, of_process, access) = secure.open(&root).map_err(ServeError::System)?;
             (open.secured, security, config.access) = (Some(secured), of_process, Some(Arc::new(access)));
-        } else if root.join(secure::DIRECTORY).is_dir() {
-            return Err(ServeError::WasSecure { path: root.join(secure::DIRECTORY).display().to_string() });
+        } else if let Some(mark) = secure::Mark::read(&root).map_err(ServeError::System)? {
+            return Err(ServeError::System(mark.not_secure()));
         }
         let plan = ClusterPlan { config, ..self.clone() };
         let protocol = if self.secure.is_some() { secure::PROTOCOL } else { "PLAINTEXT" };

@@ -23,6 +23,7 @@ mod replaced;
 mod running;
 mod secure;
 mod security;
+mod security_names;
 mod settings;
 
 pub use cluster::{ClusterPlan, Data};
@@ -34,4 +35,4 @@ pub use node_file::NodePlan;
 pub use properties::{Given, Origin, Problem, ServerProperties};
 pub use running::{Ending, Running, Wake};
 pub use secure::Secured;
-pub use security::is_setting as is_security_setting;
+pub use security_names::is_setting as is_security_setting;

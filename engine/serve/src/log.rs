@@ -72,7 +72,7 @@ pub fn hear_at(bootstrap: &[Endpoint]) -> EventListener {
     let (roles, denials) = (Mutex::new(BTreeMap::new()), Mutex::new(BTreeSet::new()));
     Arc::new(move |name, fact| match fact {
         Ok(event) if is_repeated(&roles, name, event) => debug!("{name}: {event}"),
-        Ok(Event::Denied { what }) if is_known(&denials, what) => debug!("{name}: {what}"),
+        Ok(Event::Denied { what, .. }) if is_known(&denials, what) => debug!("{name}: {what}"),
         Ok(event) => write(name, event, &broker),
         Err(trouble) => error!("{name}: {trouble}"),
     })
@@ -309,6 +309,9 @@ fn write(name: &str, event: &Event, broker: &str) {
             debug!("{name}: {event}");
         }
         Event::PeerRefused { .. } => error!("{name}: {event}"),
+        Event::Denied { is_of_nodes: true, .. } => warn!(
+            "{name}: {event}. If that is a node of this cluster, add it to `super.users`, separated by `;`"
+        ),
         Event::Denied { .. } => info!("{name}: {event}"),
         Event::RecoveryCut { .. } | Event::ConnectionClosed { .. } => warn!("{name}: {event}"),
         // Some of them may have been acknowledged, with acks=1 or before an unclean election, and nothing else tells of that.

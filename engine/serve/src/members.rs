@@ -89,14 +89,6 @@ pub enum ServeError {
         /// The folder of the metadata log.
         folder: String,
     },
-    /// Its data would be open to everybody.
-    #[error(
-        "this cluster was started with --secure; pass it again, or delete {path} to run without TLS, logins and ACLs"
-    )]
-    WasSecure {
-        /// The directory of its certificates and users.
-        path: String,
-    },
     /// Fewer files may be open than the processes need to start.
     #[error(
         "only {limit} files may be open, but at least {needed} are needed; raise the limit (`ulimit -n`)"

@@ -18,13 +18,16 @@ use tribunal_security::random;
 use tribunal_security::server::{ListenerSettings, StoredKeys};
 
 use super::properties::{Problem, ServerProperties};
-use super::security::{ALLOW_EVERYONE, AUTHORIZER, STANDARD_AUTHORIZER, SUPER_USERS, SecuritySettings};
+use super::security::{STANDARD_AUTHORIZER, SecuritySettings};
+use super::security_names::{self, ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS};
 
 /// The directory in a cluster's data, unless the user names another.
-pub(super) const DIRECTORY: &str = "secure";
+const DIRECTORY: &str = "secure";
+/// In a cluster's data: the fingerprint of its users, and on the next line where they were.
+const MARK: &str = "secured-by";
 pub(super) const PROTOCOL: &str = "SASL_SSL";
 
-/// Nodes log in as the first. It comes first in the metadata too, where its credential tells that the others were stored.
+/// Nodes log in as the first. Its salt in the metadata is the fingerprint, which tells that these users were stored.
 const USERS: [&str; 3] = ["broker", ADMIN, APP];
 const ADMIN: &str = "admin";
 const APP: &str = "app";
@@ -62,6 +65,10 @@ impl SecurePlan {
         directory: Option<PathBuf>,
         properties: &mut ServerProperties,
     ) -> Result<SecurePlan, Vec<Problem>> {
+        let misspelt = security_names::misspelt(properties);
+        if !misspelt.is_empty() {
+            return Err(misspelt);
+        }
         properties.add_default("--secure", AUTHORIZER, STANDARD_AUTHORIZER);
         let chosen = SecuritySettings::take(properties, is_chosen)?;
         let authorizer = chosen.authorizer().and_then(|authorizer| {
@@ -79,9 +86,23 @@ impl SecurePlan {
     /// Creates what is missing in the directory. `root` has the cluster's data.
     pub(super) fn open(&self, root: &Path) -> io::Result<(Secured, ProcessSecurity, AccessConfig)> {
         let directory = std::path::absolute(self.directory.clone().unwrap_or_else(|| root.join(DIRECTORY)))?;
+        let mark = Mark::read(root)?;
+        if let Some(mark) = mark.as_ref().filter(|_| !directory.join(USERS_FILE).exists()) {
+            return Err(mark.other_users());
+        }
         let secured = Secured::open(&directory).map_err(|error| {
             io::Error::other(format!("cannot use {} for --secure: {error}", directory.display()))
         })?;
+        let fingerprint = &secured.users[0].salt;
+        match mark {
+            Some(mark) if mark.fingerprint != *fingerprint => return Err(mark.other_users()),
+            Some(_) => {}
+            None => {
+                fs::create_dir_all(root)?;
+                let mut file = File::create(root.join(MARK))?;
+                write!(file, "{fingerprint}\n{}\n", directory.display()).and_then(|()| file.sync_all())?;
+            }
+        }
         let security = self.security(&secured).map_err(io::Error::other)?;
         let credentials = secured.users.iter().flat_map(|user| {
             [ScramMechanism::Sha256, ScramMechanism::Sha512]
@@ -126,6 +147,41 @@ impl SecurePlan {
             to_brokers: client.clone(),
             to_controllers: client,
         })
+    }
+}
+
+/// Ties a cluster's data to the users that it was secured with.
+pub(super) struct Mark {
+    file: PathBuf,
+    fingerprint: String,
+    directory: String,
+}
+
+impl Mark {
+    pub(super) fn read(root: &Path) -> io::Result<Option<Mark>> {
+        let file = root.join(MARK);
+        let text = file.exists().then(|| FileLimit::SETTINGS.read_text(&file)).transpose()?;
+        Ok(text.map(|text| {
+            let (fingerprint, directory) = text.trim_end().split_once('\n').unwrap_or_default();
+            Mark { file, fingerprint: fingerprint.trim().to_owned(), directory: directory.to_owned() }
+        }))
+    }
+
+    fn other_users(&self) -> io::Error {
+        io::Error::other(format!(
+            "this cluster was secured with other users or passwords; pass --secure {} with its {USERS_FILE} unchanged. To replace the \
+             credentials of broker, admin and app, and to create app's ACLs again, delete {}",
+            self.directory,
+            self.file.display()
+        ))
+    }
+
+    pub(super) fn not_secure(&self) -> io::Error {
+        io::Error::other(format!(
+            "this cluster was started with --secure {}; pass that again, or delete {} to run without TLS, logins and ACLs",
+            self.directory,
+            self.file.display()
+        ))
     }
 }
 
@@ -206,6 +262,15 @@ impl Secured {
             };
             secured.users.push(User { name, password: get("password")?, salt: get("salt")? });
         }
+        if stored.len() > 2 * USERS.len() {
+            return Err(io::Error::other(format!(
+                "{USERS_FILE} has other users; remove them, and create them with kafka-configs"
+            )));
+        }
+        let all: String =
+            secured.users.iter().map(|user| format!("{} {} ", user.password, user.salt)).collect();
+        secured.users[0].salt =
+            base36(&StoredKeys::new(false, &all, secured.users[0].salt.as_bytes()).stored_key);
         if !directory.join(CA_FILE).exists() {
             secured.issue_certificates()?;
         }

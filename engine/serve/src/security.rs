@@ -4,32 +4,11 @@ use tribunal_engine::config::Properties;
 use tribunal_engine::config::access::Authorizer;
 use tribunal_engine::config::secrets::shown;
 
-use super::properties::{Origin, Problem, ServerProperties};
+use super::properties::{Given, Origin, Problem, ServerProperties};
 use super::providers;
+use super::security_names::{ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS};
 
-pub(super) const AUTHORIZER: &str = "authorizer.class.name";
 pub(super) const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-pub(super) const SUPER_USERS: &str = "super.users";
-pub(super) const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
-
-/// Whether a setting is about TLS, SASL or the authorizer, with or without the prefixes of a listener and a mechanism.
-#[must_use]
-pub fn is_setting(name: &str) -> bool {
-    let own = name.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.')).map(|(_, own)| own);
-    let name = own.unwrap_or(name);
-    let others = [
-        AUTHORIZER,
-        SUPER_USERS,
-        ALLOW_EVERYONE,
-        "connection.failed.authentication.delay.ms",
-        "connections.max.reauth.ms",
-        "principal.builder.class",
-    ];
-    name.starts_with("ssl.")
-        || name.starts_with("sasl.")
-        || own.is_some() && name.contains(".sasl.")
-        || others.contains(&name)
-}
 
 /// The security settings of a node. They can hold passwords, so this has no `Debug`.
 pub(super) struct SecuritySettings {
@@ -38,7 +17,7 @@ pub(super) struct SecuritySettings {
 }
 
 impl SecuritySettings {
-    /// Takes the settings with these names out of a node's, with the values of its config providers.
+    /// Takes the settings with these names out of a node's, with the values of its config providers. Their names become lowercase.
     pub(super) fn take(
         properties: &mut ServerProperties,
         is_taken: fn(&str) -> bool,
@@ -49,13 +28,22 @@ impl SecuritySettings {
             .filter(|name| is_taken(name))
             .map(str::to_owned)
             .collect();
-        providers::resolve_where(properties, is_taken)?;
-        let given = properties.clone();
-        let file = names
-            .into_iter()
-            .filter_map(|name| properties.take(&name).map(|given| (name, given.value)))
-            .collect();
-        Ok(SecuritySettings { given, file })
+        let resolved = providers::resolve_where(properties, is_taken);
+        let (given, mut file, mut problems) = (properties.clone(), Properties::new(), Vec::new());
+        for (name, Given { value, origin }) in
+            names.iter().filter_map(|name| Some((name, properties.take(name)?)))
+        {
+            // Otherwise the placeholder itself would be a password.
+            let inside = value.split_once("${").and_then(|(_, rest)| rest.split_once('}'));
+            if inside.is_some_and(|(inside, _)| inside.contains(':')) {
+                let problem =
+                    Problem::new(&origin, format!("`{name}` has a placeholder without a config provider"));
+                problems.push(problem.help("set `config.providers.NAME.class` for it"));
+            }
+            file.insert(name.to_lowercase(), value);
+        }
+        resolved?;
+        if problems.is_empty() { Ok(SecuritySettings { given, file }) } else { Err(problems) }
     }
 
     /// What admin clients are told.
@@ -75,7 +63,12 @@ impl SecuritySettings {
         let get = |name: &str| self.file.get(name).map_or("", |value| value.trim());
         let refuse = |message: String, help: &str| self.problem("", message).help(help);
         match get(AUTHORIZER) {
-            "" => return Ok(None),
+            "" => {
+                if !get(SUPER_USERS).is_empty() || !get(ALLOW_EVERYONE).is_empty() {
+                    tracing::warn!("every user may do everything, because `{AUTHORIZER}` is not set");
+                }
+                return Ok(None);
+            }
             STANDARD_AUTHORIZER => {}
             _ => {
                 let message =

@@ -17,7 +17,7 @@ use tribunal_engine::config::{BrokerConfig, ConfigError, KEYS, Properties, Scope
 use tribunal_engine::id::Endpoint;
 
 use super::properties::{Given, Origin, Problem, ServerProperties};
-use super::security::AUTHORIZER;
+use super::security_names::AUTHORIZER;
 
 /// Settings of a process rather than of its protocol; `node_file` reads them.
 pub(super) const PROCESS_KEYS: &[&str] = &[

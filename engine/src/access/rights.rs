@@ -94,7 +94,7 @@ impl<'a> Rights<'a> {
         let (operation, kind, name) = self.denied.into_inner()?;
         let from = self.address.map(|address| format!(" from {address}")).unwrap_or_default();
         let what = format!("User:{}{from} is denied {operation:?} on {kind:?} {name}", self.user);
-        Some(Event::Denied { what })
+        Some(Event::Denied { what, is_of_nodes: operation == AclOperation::ClusterAction })
     }
 
     /// Leaves those of a resource's operations that it has, if the client has asked for them.

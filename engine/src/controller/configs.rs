@@ -41,6 +41,13 @@ const THREADS: [&str; 6] = [
     "num.replica.fetchers",
 ];
 
+/// Whether a setting that is not in Kafka's table is about TLS, SASL or the authorizer.
+fn is_of_security(name: &str) -> bool {
+    ["super.users", "allow.everyone.if.no.acl.found"].contains(&name)
+        || name.starts_with("listener.name.")
+            && [".ssl.", ".sasl.", ".reauth."].iter().any(|part| name.contains(part))
+}
+
 impl Controller {
     pub(super) fn decide_incremental_alter_configs(
         &self,
@@ -236,7 +243,10 @@ impl Controller {
                 let problem = format!("`{name}` cannot be changed while the broker runs");
                 return Err((ErrorCode::InvalidRequest, problem));
             }
-            None if name.starts_with("listener.name.") && [".ssl.", ".sasl."].iter().any(|part| name.contains(part)) && *operation != ConfigOperation::Delete => {
+            None if scope == Scope::Broker
+                && is_of_security(name)
+                && *operation != ConfigOperation::Delete =>
+            {
                 let problem = format!("`{name}` cannot be changed while the broker runs");
                 return Err((ErrorCode::InvalidRequest, problem));
             }

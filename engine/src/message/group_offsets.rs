@@ -176,9 +176,10 @@ impl Wire for OffsetFetchRequest {
             let group = only(&mut self.groups);
             group.group_id.exchange(io)?;
             if io.is_in(..=1) {
-                group.partitions.get_or_insert_default();
+                by_topic(io, group.partitions.get_or_insert_default())?;
+            } else {
+                by_topic_or_null(io, &mut group.partitions)?;
             }
-            by_topic_or_null(io, &mut group.partitions)?;
             (group.member_id, group.member_epoch) = (None, -1);
         }
         if io.is_in(7..) {

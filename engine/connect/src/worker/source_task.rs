@@ -269,6 +269,13 @@ impl<P: Platform> Writer<P> {
                     self.topics.entry(topic).and_modify(|largest| *largest = bytes.max(*largest));
                 }
             }
+            // No record is at fault, so `errors.tolerance` must not drop them all.
+            Outcome::Failed(error) if error.is_denial() => {
+                return Err(Error::Fatal(format!(
+                    "cannot write to {topic}: {error}{}",
+                    advice(&error, bytes, has_key)
+                )));
+            }
             Outcome::Failed(error) => {
                 let advice = advice(&error, bytes, has_key);
                 self.skip(&ticket, &format!("cannot write to {topic}: {error}{advice}"))?;

@@ -1,6 +1,6 @@
 //! What both clusters have stored about each partition.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use futures_util::future::join;
@@ -47,10 +47,8 @@ pub(super) async fn gather<P: Platform>(
     source: Side<'_, P>,
     target: Side<'_, P>,
 ) -> BTreeMap<TopicPartition, Evidence> {
-    let mirrored = source
-        .1
-        .iter()
-        .filter(|(name, _)| config.mirrors(name) && !config.policy.is_heartbeats(name.as_str()));
+    let is_mirrored = |name: &TopicName| config.mirrors(name) && !config.policy.is_heartbeats(name.as_str());
+    let mirrored = source.1.iter().filter(|(name, _)| is_mirrored(name));
     let partitions: Vec<_> =
         mirrored.flat_map(|(name, topic)| partitions_of(name, topic.partitions.len())).collect();
     let remotes: Vec<_> =
@@ -75,7 +73,18 @@ pub(super) async fn gather<P: Platform>(
         };
         (partition, evidence)
     };
-    partitions.into_iter().zip(remotes).map(evidence).collect()
+    let mut all: BTreeMap<_, _> = partitions.into_iter().zip(remotes).map(evidence).collect();
+    // What was mirrored before, or is named in the settings, may be missing only because of an ACL.
+    let named = config.topics.names().map(|name| TopicPartition::new(name, 0));
+    let mut missing: BTreeSet<TopicPartition> =
+        positions.into_keys().chain(syncs.into_keys()).chain(named).collect();
+    missing.retain(|one| is_mirrored(&one.topic) && !source.1.contains_key(&one.topic));
+    let names: BTreeSet<TopicName> = missing.iter().map(|one| one.topic.clone()).collect();
+    if let Ok(hidden) = source.0.clock().timeout(PATIENCE, source.0.hidden(names.into_iter())).await {
+        missing.retain(|one| hidden.contains(&one.topic));
+    }
+    all.extend(missing.into_iter().map(|partition| (partition, Evidence::default())));
+    all
 }
 
 /// The start and the end of each partition that has a leader.

@@ -3,9 +3,9 @@
 use std::io;
 use std::sync::Arc;
 
-use rustls::ServerConfig;
 use rustls::server::WebPkiClientVerifier;
 use rustls::sign::SingleCertAndKey;
+use rustls::{ServerConfig, SupportedCipherSuite};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 
@@ -30,7 +30,20 @@ impl Acceptor {
         let given = settings.given();
         let Identity(key) = client::identity(&given)?
             .ok_or("it needs a key and a certificate; set `ssl.keystore.location`")?;
-        let builder = ServerConfig::builder_with_provider(provider())
+        let mut offered = Arc::unwrap_or_clone(provider());
+        if let Some(listed) = settings.get("ssl.cipher.suites") {
+            let name = |suite: &SupportedCipherSuite| {
+                suite.suite().as_str().unwrap_or_default().replace("TLS13_", "TLS_")
+            };
+            offered.cipher_suites.retain(|suite| listed.split(',').any(|one| one.trim() == name(suite)));
+            if offered.cipher_suites.is_empty() {
+                return Err(
+                    "`ssl.cipher.suites` needs one with AES-GCM or ChaCha20, and for TLS 1.2 with ECDHE"
+                        .to_owned(),
+                );
+            }
+        }
+        let builder = ServerConfig::builder_with_provider(offered.into())
             .with_protocol_versions(client::versions(&given)?.list())
             .map_err(|error| error.to_string())?;
         // KIP-684: with SASL, only the setting with the listener's prefix counts.

@@ -17,16 +17,17 @@ use crate::scram::{Hash, ITERATIONS_MIN, xor};
 use crate::{jaas, random};
 
 const JAAS: &str = "sasl.jaas.config";
+const SESSION: &str = "connections.max.reauth.ms";
 const WRONG_PASSWORD: &str = "unknown user or wrong password";
 
 /// The mechanisms of a listener, and their limits.
 pub struct Sasl {
-    mechanisms: Vec<(&'static str, Mechanism)>,
+    /// Each with the longest time of its sessions.
+    mechanisms: Vec<(&'static str, Mechanism, Option<Duration>)>,
     /// `sasl.server.max.receive.size`: the largest request before a login has succeeded.
     pub request_bytes_max: usize,
     /// `connection.failed.authentication.delay.ms`.
     pub failure_delay: Duration,
-    session_max: Option<Duration>,
 }
 
 enum Mechanism {
@@ -80,35 +81,40 @@ impl StoredKeys {
 impl Sasl {
     pub(super) fn new(settings: &ListenerSettings<'_>) -> Result<Sasl, String> {
         let enabled = settings.get("sasl.enabled.mechanisms").unwrap_or("GSSAPI").split(',');
-        let mechanisms: Vec<_> =
-            enabled.map(|name| mechanism(settings, name.trim())).collect::<Result<_, _>>()?;
-        if let Some(used) = settings.of_nodes.filter(|used| mechanisms.iter().all(|(name, _)| name != used)) {
+        let millis = |name: &str, default: u32| {
+            Ok::<_, String>(Duration::from_millis(settings.number(name, default)?.into()))
+        };
+        let with_session = |name: &str| {
+            let (name, mechanism) = mechanism(settings, name.trim())?;
+            let own = format!("{}.{SESSION}", name.to_lowercase());
+            let session = millis(if settings.get(&own).is_some() { &own } else { SESSION }, 0)?;
+            Ok((name, mechanism, Some(session).filter(|max| !max.is_zero())))
+        };
+        let mechanisms: Vec<_> = enabled.map(with_session).collect::<Result<_, String>>()?;
+        if let Some(used) = settings.of_nodes.filter(|used| mechanisms.iter().all(|(name, ..)| name != used))
+        {
             return Err(format!(
                 "nodes log in with {used}, which is not in `sasl.enabled.mechanisms`; check `sasl.mechanism.inter.broker.protocol` \
                  and `sasl.mechanism.controller.protocol`"
             ));
         }
-        let millis = |name: &str, default: u32| {
-            Ok::<_, String>(Duration::from_millis(settings.number(name, default)?.into()))
-        };
         Ok(Sasl {
             mechanisms,
             request_bytes_max: settings.number("sasl.server.max.receive.size", 512 << 10)?,
             failure_delay: millis("connection.failed.authentication.delay.ms", 100)?,
-            session_max: Some(millis("connections.max.reauth.ms", 0)?).filter(|max| !max.is_zero()),
         })
     }
 
     /// The names of its mechanisms.
     pub fn mechanisms(&self) -> impl Iterator<Item = &'static str> {
-        self.mechanisms.iter().map(|(name, _)| *name)
+        self.mechanisms.iter().map(|(name, ..)| *name)
     }
 
     /// Begins a login, if the listener has this mechanism.
     #[must_use]
     pub fn begin(&self, mechanism: &str) -> Option<Exchange<'_>> {
-        let (_, mechanism) = self.mechanisms.iter().find(|(name, _)| *name == mechanism)?;
-        Some(Exchange { mechanism, session_max: self.session_max, state: State::New })
+        let (_, mechanism, session_max) = self.mechanisms.iter().find(|(name, ..)| *name == mechanism)?;
+        Some(Exchange { mechanism, session_max: *session_max, state: State::New })
     }
 }
 

@@ -80,6 +80,21 @@ fn an_unknown_user_and_a_wrong_password_cannot_be_told_apart() {
 }
 
 #[test]
+fn a_mechanism_can_have_its_own_session_time() {
+    let own = ("listener.name.in.plain.connections.max.reauth.ms", "7000");
+    let sasl = sasl(&[
+        ("sasl.enabled.mechanisms", "PLAIN"),
+        PLAIN_USERS,
+        ("connections.max.reauth.ms", "1000"),
+        own,
+    ]);
+    let progress = sasl.begin("PLAIN").unwrap().next(b"\0ann\0hunter2", NOW);
+    assert!(
+        matches!(progress, Ok(Progress::Done { session, .. }) if session == Some(Duration::from_secs(7)))
+    );
+}
+
+#[test]
 fn the_user_in_a_scram_listeners_jaas_gets_in_only_where_nodes_log_in_with_it() {
     let jaas =
         ("listener.name.in.scram-sha-256.sasl.jaas.config", "m required username=node password=secret;");
@@ -129,7 +144,7 @@ fn a_token_needs_a_known_signature_and_valid_claims() {
             _ => exchange.next(&[1], NOW).unwrap_err().cause,
         }
     };
-    assert_eq!(verify(&key, (1, "aud", json!("other"))), "ann for Some(90s)");
+    assert_eq!(verify(&key, (1, "aud", json!("other"))), "ann for Some(60s)");
     assert!(verify(&stranger, (1, "aud", json!("other"))).starts_with("no key"));
     for (change, expected) in [
         ((0, "alg", json!("none")), "no key"),
@@ -177,6 +192,11 @@ fn a_listener_that_would_let_in_more_than_its_settings_say_is_refused() {
         ("SSL", &[("ssl.keystore.key", &*key), ("ssl.client.auth", "required")], "`ssl.truststore.location`"),
         ("SSL", &[("ssl.keystore.key", &key), ("ssl.client.auth", "true")], "`ssl.client.auth`"),
         ("SSL", &[("ssl.keystore.key", &key), ("principal.builder.class", "com.shop.Names")], "Java classes"),
+        (
+            "SSL",
+            &[("ssl.keystore.key", &key), ("ssl.cipher.suites", "TLS_RSA_WITH_AES_128_CBC_SHA")],
+            "`ssl.cipher.suites`",
+        ),
         ("SASL_PLAINTEXT", &[], "GSSAPI"),
         ("SASL_PLAINTEXT", &[plain], "no users"),
         (

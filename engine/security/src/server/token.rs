@@ -18,6 +18,7 @@ const KEY_SET: &str = "sasl.oauthbearer.jwks.endpoint.url";
 pub(super) struct Tokens {
     keys: PathBuf,
     audiences: Vec<String>,
+    takes_any_audience: bool,
     issuer: Option<String>,
     user_claim: String,
     skew_seconds: u32,
@@ -25,6 +26,7 @@ pub(super) struct Tokens {
 
 impl Tokens {
     pub(super) fn new(settings: &ListenerSettings<'_>) -> Result<Tokens, String> {
+        settings.only_kafkas("sasl.oauthbearer.jwt.validator.class", Some("oauthbearer"))?;
         let get = |name: &str| settings.of_mechanism("oauthbearer", name).or(settings.get(name));
         let keys = get(KEY_SET).and_then(file_of_url).ok_or_else(|| {
             format!("OAUTHBEARER needs the issuer's keys in a file: set `{KEY_SET}` to file:///PATH")
@@ -33,6 +35,8 @@ impl Tokens {
         let tokens = Tokens {
             keys,
             audiences: audiences.map(|one| one.trim().to_owned()).collect(),
+            takes_any_audience: get("sasl.oauthbearer.allow.unverified.audience")
+                .is_some_and(|value| value.eq_ignore_ascii_case("true")),
             issuer: get("sasl.oauthbearer.expected.issuer").map(str::to_owned),
             user_claim: get("sasl.oauthbearer.sub.claim.name").unwrap_or("sub").to_owned(),
             skew_seconds: settings.number("sasl.oauthbearer.clock.skew.seconds", 30)?,
@@ -65,7 +69,9 @@ impl Tokens {
             return Err("no key of the key set has signed the token".to_owned());
         }
         let (now, skew) = (now.as_secs_f64(), f64::from(self.skew_seconds));
-        let left = claims["exp"].as_f64().ok_or("the token has no expiry")? + skew - now;
+        let left = claims["exp"].as_f64().ok_or("the token has no expiry")? - now;
+        // The clocks may differ, so one that has just expired gets the rest of the skew.
+        let left = if left > 0.0 { left } else { left + skew };
         if left <= 0.0 {
             return Err("the token has expired".to_owned());
         }
@@ -74,7 +80,7 @@ impl Tokens {
         }
         let named = claims["aud"].as_array().map_or(std::slice::from_ref(&claims["aud"]), Vec::as_slice);
         let is_for_us = match &self.audiences[..] {
-            [] => claims["aud"].is_null(),
+            [] => self.takes_any_audience || claims["aud"].is_null(),
             ours => named.iter().any(|one| ours.iter().any(|our| one == our)),
         };
         if !is_for_us {

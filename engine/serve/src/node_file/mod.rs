@@ -20,7 +20,7 @@ use tribunal_engine::message::Listeners;
 use self::security::{Names, NodeSecurity};
 use super::controllers::has_log;
 use super::properties::{Given, Origin, Problem, ServerProperties};
-use super::{providers, settings};
+use super::{providers, security_names, settings};
 
 /// A node to serve.
 #[derive(Clone, Debug)]
@@ -109,6 +109,7 @@ impl NodePlan {
                 .as_ref()
                 .map_or_else(|| names.split(',').next().unwrap_or_default().trim(), |at| &at.name),
         };
+        reader.problems.extend(security_names::misspelt(&properties));
         let security = NodeSecurity::new(&mut properties, protocols.as_ref(), &used);
         let security = security.map_err(|problems| reader.problems.extend(problems)).unwrap_or_default();
         let config = settings::broker_config(&properties)

@@ -9,7 +9,8 @@ use tribunal_security::Security;
 use tribunal_security::server::{ListenerSecurity, ListenerSettings};
 
 use crate::properties::{Given, Problem, ServerProperties};
-use crate::security::{AUTHORIZER, SecuritySettings, is_setting};
+use crate::security::SecuritySettings;
+use crate::security_names::{self, AUTHORIZER, is_setting};
 
 /// The listeners that a node has or connects to.
 pub(super) struct Names<'a> {
@@ -48,6 +49,12 @@ impl NodeSecurity {
         if !has_authorizer && used.all(|name| protocol(name) == "PLAINTEXT") {
             return Ok(NodeSecurity::default());
         }
+        let known: Vec<&str> = pairs()
+            .map(|(name, _)| name.trim())
+            .chain(names.own.clone())
+            .chain([names.of_controllers])
+            .collect();
+        let mut problems = security_names::unknown(properties, &known);
         let settings = SecuritySettings::take(properties, is_setting)?;
         let mechanism =
             |setting: &str| Some(settings.file.get(setting).map_or("GSSAPI", |value| value.trim()));
@@ -58,7 +65,6 @@ impl NodeSecurity {
         };
         let mut security =
             NodeSecurity { described: settings.described().collect(), ..NodeSecurity::default() };
-        let mut problems = Vec::new();
         let mut all: Vec<&str> = names.own.clone();
         all.extend(Some(names.of_controllers).filter(|name| !names.own.contains(name)));
         for name in all {
