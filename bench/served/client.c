@@ -82,6 +82,11 @@ static void create(rd_kafka_t *client, const char *name, int partitions, int rep
 
 // A broker learns of a new topic some time after the controller, and until then tells clients that it does not exist.
 static void wait_until_known(const char *bootstrap, const char *name, int partitions) {
+    if (getenv("BENCH_CERTIFICATE")) {
+        // metadata.h has no TLS, and these topics are small.
+        sleep(1);
+        return;
+    }
     const char *colon = strrchr(bootstrap, ':');
     need(colon != NULL, "BOOTSTRAP has no port");
     double end = now() + PATIENCE_MS / 1e3;
