@@ -14,7 +14,13 @@ from pathlib import Path
 
 from certificates import FOLDER, run
 from certificates import PASSWORD as STORE_PASSWORD
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import (
+    Consumer,
+    KafkaError,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
 from confluent_kafka.admin import (
     AclBinding,
     AclBindingFilter,

@@ -366,7 +366,7 @@ impl Controller {
             self.fix_min_insync_replicas(now, effects);
             self.apply(now, &credentials::initial(&self.settings.config, &self.image), effects);
         }
-        self.has_metadata = self.has_metadata || self.quorum.is_relied_on();
+        self.has_metadata = self.has_metadata || self.active.is_some() || self.quorum.is_relied_on();
         self.release(effects);
     }
 
