@@ -125,7 +125,7 @@ bench/served/run.py target/release/tribunal
 This takes about 45 minutes on two cores and needs Java, Maven, a C compiler and the librdkafka headers. The nodes and the client
 share one machine. `--all` measures every combination of record size, partitions, replicas, `acks` and fsync, and `--only TEXT`
 the loads with that text in their name. `--clusters N` measures every row on N clusters of each broker. `--noida BINARY` compares
-one node with noida-db.
+one node with noida-db. `--tls` measures two loads with TLS to clients and between brokers.
 
 **Repetition.** A cluster's figure is the median of three rounds. Two clusters of the same broker can differ far more than the
 rounds on one cluster. The rows with a range are therefore medians of three clusters of each broker, started alternately. Those
