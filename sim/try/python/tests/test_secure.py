@@ -37,7 +37,7 @@ def test_a_denied_write_fails(kafka):
 
 
 def test_each_test_begins_with_the_initial_users_and_acls(kafka):
-    with kafka.fault("refuse", api="Produce", error="MESSAGE_TOO_LARGE"):
-        assert write(kafka, "orders") == [KafkaError.MSG_SIZE_TOO_LARGE]
     assert write(kafka, "orders") == [None]
     kafka.wait("acked == 1")
+    with kafka.fault("refuse", api="Produce", error="TOPIC_AUTHORIZATION_FAILED"):
+        assert write(kafka, "orders") == [KafkaError.TOPIC_AUTHORIZATION_FAILED]
