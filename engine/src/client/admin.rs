@@ -173,7 +173,9 @@ impl<P: Platform> Admin<P> {
         listed.into_iter().map(|(partition, result)| (partition, Outcome::of_read(result))).collect()
     }
 
-    async fn describe(&self, topics: Option<Vec<TopicName>>) -> Outcome<MetadataResponse> {
+    /// The brokers together with some topics, or all.
+    #[doc(hidden)]
+    pub async fn describe(&self, topics: Option<Vec<TopicName>>) -> Outcome<MetadataResponse> {
         let by_name = |name| TopicRef { name: Some(name), id: TopicId::ZERO };
         let topics = topics.map(|names| names.into_iter().map(by_name).collect());
         let request =

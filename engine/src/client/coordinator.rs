@@ -56,7 +56,8 @@ impl<P: Platform> Coordinator<P> {
         self.located.borrow_mut().take();
     }
 
-    async fn find(&self) -> Result<(NodeId, Endpoint), ClientError> {
+    /// Asks any broker which one it is.
+    pub(in crate::client) async fn find(&self) -> Result<(NodeId, Endpoint), ClientError> {
         let request = FindCoordinatorRequest { key_type: self.key_type, keys: vec![self.key.clone()] };
         let connection = self.cluster.connect_any().await?;
         let call = connection.call(request.into(), self.cluster.config().request_timeout);

@@ -112,8 +112,15 @@ impl<P: Platform> Kafka<P> {
     /// Starts an admin client.
     #[must_use]
     pub fn admin(&self) -> Admin<P> {
+        self.admin_with(ClusterConfig::default())
+    }
+
+    /// The same with other timeouts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn admin_with(&self, config: ClusterConfig) -> Admin<P> {
         let (platform, bootstrap, rng) = self.next(&self.security.admin);
-        Admin::start(platform, bootstrap, &self.client_id, ClusterConfig::default(), rng)
+        Admin::start(platform, bootstrap, &self.client_id, config, rng)
     }
 
     /// Starts a producer.
@@ -122,9 +129,15 @@ impl<P: Platform> Kafka<P> {
     /// Every setting that does not exist or has a bad value.
     pub fn producer(&self, settings: &[(&str, &str)]) -> Result<Producer<P>, ConfigErrors> {
         let config = ProducerConfig::from_properties(&properties(settings))?;
-        let config = ProducerConfig { sequencing: self.sequencing, ..config };
+        Ok(self.producer_with(ProducerConfig { sequencing: self.sequencing, ..config }))
+    }
+
+    /// The same with settings that were read before.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn producer_with(&self, config: ProducerConfig) -> Producer<P> {
         let (platform, bootstrap, rng) = self.next(&self.security.producer);
-        Ok(Producer::start(platform, bootstrap, &self.client_id, config, rng))
+        Producer::start(platform, bootstrap, &self.client_id, config, rng)
     }
 
     /// Starts a consumer.
@@ -132,9 +145,15 @@ impl<P: Platform> Kafka<P> {
     /// # Errors
     /// Every setting that does not exist or has a bad value.
     pub fn consumer(&self, settings: &[(&str, &str)]) -> Result<Consumer<P>, ConfigErrors> {
-        let config = ConsumerConfig::from_properties(&properties(settings))?;
+        Ok(self.consumer_with(ConsumerConfig::from_properties(&properties(settings))?))
+    }
+
+    /// The same with settings that were read before.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn consumer_with(&self, config: ConsumerConfig) -> Consumer<P> {
         let (platform, bootstrap, rng) = self.next(&self.security.consumer);
-        Ok(Consumer::start(platform, bootstrap, &self.client_id, config, rng))
+        Consumer::start(platform, bootstrap, &self.client_id, config, rng)
     }
 
     /// Starts a member of a group that writes what comes of its records in transactions. Its consumer reads committed records only,
@@ -201,8 +220,6 @@ mod real {
     use std::path::Path;
 
     use super::{Kafka, SecurityError};
-    use crate::config::properties;
-    use crate::config::text::Text;
     use crate::driver::real::{FileLimit, RealPlatform, seed};
     use crate::id::{Endpoint, EndpointError};
     use crate::rng::Rng;
@@ -226,15 +243,7 @@ mod real {
         pub fn secured_by(self, file: impl AsRef<Path>) -> Result<Kafka<RealPlatform>, SecurityError> {
             let file = file.as_ref();
             let located = |problem: &dyn Display| SecurityError(format!("{}: {problem}", file.display()));
-            let bytes = FileLimit::SETTINGS.read(file).map_err(|error| located(&error))?;
-            let text = Text::decode(&bytes).map_err(|error| located(&error))?;
-            let mut settings = Vec::new();
-            for line in properties::lines(&text.content) {
-                let setting = line
-                    .setting
-                    .map_err(|problem| located(&format_args!("line {}: {problem}", line.number)))?;
-                settings.extend(line.is_setting.then_some(setting));
-            }
+            let settings = FileLimit::SETTINGS.read_settings(file).map_err(|error| located(&error))?;
             let settings: Vec<_> =
                 settings.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
             self.secured(&settings).map_err(|error| located(&error))

@@ -20,6 +20,7 @@ mod offsets;
 pub mod outcome;
 pub mod producer;
 mod refusal;
+mod setbacks;
 mod signal;
 #[cfg(test)]
 mod test_broker;
@@ -40,6 +41,7 @@ pub use metrics::MetricsReader;
 pub use outcome::{ClientError, Effect, Outcome, effect};
 pub use producer::{BeginError, Headers, Producer, ProducerRecord, RecordMetadata, Transaction};
 pub use refusal::Refusal;
+pub use setbacks::Setbacks;
 pub use tribunal_security::{ClientSecurity, Security};
 
 pub use crate::id::TopicPartition;

@@ -76,6 +76,19 @@ fn is_name(name: &str) -> bool {
         || KEYS.iter().any(|key| is_prefixed(key.name))
 }
 
+/// The settings of a text, in their order.
+///
+/// # Errors
+/// The first line that cannot be read, with its number.
+pub fn settings(text: &str) -> Result<Vec<(String, String)>, String> {
+    let mut settings = Vec::new();
+    for line in lines(text) {
+        let setting = line.setting.map_err(|problem| format!("line {}: {problem}", line.number))?;
+        settings.extend(line.is_setting.then_some(setting));
+    }
+    Ok(settings)
+}
+
 /// The names that the placeholders in a text refer to: `${name}` or `${name:default}`.
 pub fn referenced(text: &str) -> impl Iterator<Item = &str> {
     text.split("${").skip(1).filter_map(|rest| rest.split([':', '}']).next())

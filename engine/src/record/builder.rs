@@ -39,6 +39,11 @@ impl BatchBuilder {
         }
     }
 
+    /// Makes room for so many bytes in all, so that they are not copied while the batch grows.
+    pub fn reserve(&mut self, bytes: usize) {
+        self.bytes.reserve(bytes.saturating_sub(self.bytes.len()));
+    }
+
     /// Says which idempotent producer writes the batch, in which of its epochs, and the sequence number of the first
     /// record.
     pub fn set_producer(&mut self, id: ProducerId, epoch: i16, base_sequence: i32) {

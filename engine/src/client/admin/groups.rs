@@ -6,10 +6,11 @@ use crate::client::offsets::API_TIMEOUT;
 use crate::client::outcome::{ClientError, Outcome};
 use crate::driver::{Clock as _, Platform};
 use crate::error::ErrorCode;
+use crate::id::NodeId;
 use crate::message::{
-    ApiKey, FetchedOffset, ListGroupsRequest, ListGroupsResponse, ListedGroup, OffsetCommitRequest,
-    OffsetCommitResponse, OffsetFetchGroup, OffsetFetchRequest, OffsetFetchResponse, OffsetToCommit, Request,
-    Response,
+    ApiKey, DeleteGroupsRequest, DeleteGroupsResponse, FetchedOffset, ListGroupsRequest, ListGroupsResponse,
+    ListedGroup, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchGroup, OffsetFetchRequest,
+    OffsetFetchResponse, OffsetToCommit, Request, Response,
 };
 use crate::offset::Offset;
 use crate::time::Duration;
@@ -71,6 +72,19 @@ impl<P: Platform> Admin<P> {
             |response: OffsetCommitResponse| first_error(response.partitions.iter().map(|one| one.error));
         // An earlier attempt, or a part of this one, may have had its effect.
         self.ask_coordinator(group, request.into(), take).await.map_or_else(Outcome::Unknown, Outcome::Ok)
+    }
+
+    /// Deletes a group with its offsets. While it has members, that fails with NON_EMPTY_GROUP.
+    pub async fn delete_group(&self, group: &str) -> Outcome<()> {
+        let request = DeleteGroupsRequest { groups: vec![group.to_owned()] };
+        let take = |response: DeleteGroupsResponse| first_error(response.groups.iter().map(|one| one.error));
+        // An earlier attempt may have had its effect.
+        self.ask_coordinator(group, request.into(), take).await.map_or_else(Outcome::Unknown, Outcome::Ok)
+    }
+
+    /// The broker that coordinates a group, in one attempt.
+    pub async fn find_coordinator(&self, group: &str) -> Outcome<NodeId> {
+        Outcome::of_read(Coordinator::of_group(&self.cluster, group).find().await.map(|(broker, _)| broker))
     }
 
     /// Asks again while that may help.

@@ -14,9 +14,10 @@ use crate::id::{NodeId, TopicName, TopicPartition};
 use crate::message::{
     ApiKey, ConfigQuery, ConfigResourceType, DescribeConfigsRequest, DescribeConfigsResponse,
     DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeProducersRequest, DescribeProducersResponse,
-    DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribedConfigs, DescribedTopic,
-    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, ListTransactionsRequest,
-    ListTransactionsResponse, ListedTransaction, Request, Response,
+    DescribeQuorumRequest, DescribeQuorumResponse, DescribeTopicPartitionsRequest,
+    DescribeTopicPartitionsResponse, DescribedConfigs, DescribedTopic, ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse, ListTransactionsRequest, ListTransactionsResponse, ListedTransaction,
+    Request, Response,
 };
 use crate::time::Duration;
 
@@ -133,6 +134,12 @@ impl<P: Platform> Admin<P> {
     ) -> Outcome<ListPartitionReassignmentsResponse> {
         let timeout = self.request_timeout();
         Outcome::of_read(self.ask(None, ListPartitionReassignmentsRequest { timeout, partitions }).await)
+    }
+
+    /// Describes the quorum of the controllers.
+    pub async fn describe_quorum(&self) -> Outcome<DescribeQuorumResponse> {
+        let partitions = vec![TopicPartition::cluster_metadata()];
+        Outcome::of_read(self.ask(None, DescribeQuorumRequest { partitions }).await)
     }
 
     /// Asks one broker, or any, until it answers.

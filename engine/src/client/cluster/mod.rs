@@ -113,6 +113,7 @@ struct Shared<P: Platform> {
     platform: P,
     bootstrap: Vec<Endpoint>,
     refusal: Refusal,
+    setbacks: Rc<std::cell::Cell<super::Setbacks>>,
     config: ClusterConfig,
     state: RefCell<State<P>>,
     /// Wakes the metadata task.
@@ -144,7 +145,9 @@ impl<P: Platform> Cluster<P> {
         rng: &Rng,
         client: Rc<Signal>,
     ) -> Self {
+        let setbacks = Rc::<std::cell::Cell<super::Setbacks>>::default();
         let own = Client {
+            setbacks: setbacks.clone(),
             id: client_id.to_owned(),
             transactions: config.transactions,
             security,
@@ -163,6 +166,7 @@ impl<P: Platform> Cluster<P> {
             closed: false,
         };
         let shared = Rc::new(Shared {
+            setbacks,
             platform: platform.clone(),
             bootstrap: servers,
             refusal,
@@ -205,6 +209,11 @@ impl<P: Platform> Cluster<P> {
     /// The platform.
     pub(in crate::client) fn platform(&self) -> &P {
         &self.shared.platform
+    }
+
+    /// What has held up its connections.
+    pub(in crate::client) fn setbacks(&self) -> super::Setbacks {
+        self.shared.setbacks.get()
     }
 
     /// Why the client makes no more connections.

@@ -39,6 +39,7 @@ pub(super) struct Client {
     pub(super) transactions: TransactionProtocol,
     pub(super) security: Security,
     pub(super) refusal: Refusal,
+    pub(super) setbacks: Rc<std::cell::Cell<super::Setbacks>>,
     /// Wakes it: a status changed or a request ended.
     pub(super) signal: Rc<Signal>,
 }

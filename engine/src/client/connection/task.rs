@@ -11,6 +11,7 @@ use futures_util::FutureExt as _;
 use tokio::io::AsyncWrite as _;
 
 use super::{CallError, ConnectionError, Shared, Timeouts};
+use crate::client::Setbacks;
 use crate::driver::opening::{Opened, Opening, io_error, malformed};
 use crate::driver::{Alarm, Clock, Network, Platform};
 use crate::id::Endpoint;
@@ -44,6 +45,9 @@ pub(super) async fn run<P: Platform>(
         }
     };
     note(&why);
+    if has_opened && why != ConnectionError::Closed {
+        client.setbacks.update(|all| Setbacks { disconnects: all.disconnects + 1, ..all });
+    }
     shared.state.borrow_mut().lost_at = Some(platform.clock().now().mono);
     shared.close(&why);
     if P::Network::ENCRYPTS
@@ -227,6 +231,10 @@ impl<N: Network, C: Clock> Transfer<'_, N, C> {
             Ok((correlation, response, wait)) if correlation == waiting.correlation => {
                 if !wait.is_zero() {
                     self.shared.state.borrow_mut().quiet_until = self.alarm.now().after(wait);
+                    self.shared
+                        .client
+                        .setbacks
+                        .update(|all| Setbacks { throttled: all.throttled + wait, ..all });
                 }
                 Ok(response)
             }

@@ -3,7 +3,7 @@
 use std::rc::{Rc, Weak};
 
 use super::Consumer;
-use crate::client::MetricsReader;
+use crate::client::{MetricsReader, Setbacks};
 use crate::driver::Platform;
 use crate::metrics::ConsumerMetrics;
 
@@ -22,6 +22,13 @@ impl<P: Platform> Consumer<P> {
                 .as_ref()
                 .and_then(|group| group.commit_latency.borrow().average(now)),
         }
+    }
+
+    /// What has held it up so far.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn setbacks(&self) -> Setbacks {
+        self.shared.cluster.setbacks()
     }
 
     /// For a task that reads the metrics while another one has the consumer.

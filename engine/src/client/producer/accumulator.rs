@@ -8,7 +8,8 @@
 
 use std::collections::BTreeSet;
 
-use super::batch::{Batch, Content, Promise};
+use super::batch::{Batch, Content};
+use super::delivery::Promise;
 use super::queues::{Place, Queue, Queues};
 use super::sequences::{Identity, Sequences, UNDER_WAY_MAX};
 use super::shrinking::Estimates;
@@ -131,6 +132,7 @@ impl Accumulator {
         let mut batch = Batch::new(self.compression, number, now, reserved);
         batch.is_transactional = self.transactional;
         batch.expected = (self.compression != Compression::None).then(|| self.estimates.of(&partition.topic));
+        queue.batches.back().into_iter().for_each(|full| batch.reserve_like(full));
         batch.push(record, timestamp, promise);
         let bytes = batch.size_bytes();
         queue.batches.push_back(batch);
@@ -413,7 +415,6 @@ impl Accumulator {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use tokio::sync::oneshot;
 
     use super::*;
     use crate::config::Properties;
@@ -451,7 +452,7 @@ mod tests {
         number: u64,
         millis: u64,
     ) -> Option<bool> {
-        let (promise, _) = oneshot::channel();
+        let promise = Promise::ignored();
         accumulator
             .append(&partition(), record, number, (at(millis), Timestamp(0)), promise)
             .ok()
@@ -573,7 +574,7 @@ mod tests {
     /// Begins a batch in this partition of `orders`.
     fn begin(accumulator: &mut Accumulator, index: i32, number: u64, millis: u64) {
         let (partition, when) = (TopicPartition::new("orders", index), (at(millis), Timestamp(0)));
-        let appended = accumulator.append(&partition, &record(), number, when, oneshot::channel().0);
+        let appended = accumulator.append(&partition, &record(), number, when, Promise::ignored());
         assert!(appended.is_ok_and(|appended| appended.is_new));
     }
 

@@ -1,8 +1,8 @@
 //! One batch of records on its way to one partition: its bytes, its promises, its history.
 
 use bytes::Bytes;
-use tokio::sync::oneshot;
 
+use super::delivery::Promise;
 use super::sequences::Number;
 use super::shrinking::Share;
 use super::{Headers, RecordMetadata};
@@ -12,9 +12,6 @@ use crate::id::TopicPartition;
 use crate::offset::Offset;
 use crate::record::{BatchBuilder, Compression, RecordBatch, sequence_after};
 use crate::time::{Instant, Timestamp};
-
-/// Where the outcome of one record goes.
-pub(super) type Promise = oneshot::Sender<Outcome<RecordMetadata>>;
 
 /// Most bytes a record adds to its key and value (Kafka's `DefaultRecord.MAX_RECORD_OVERHEAD`).
 const RECORD_OVERHEAD_BYTES: usize = 21;
@@ -115,6 +112,14 @@ impl Batch {
             last: None,
             is_split: false,
             is_transactional: false,
+        }
+    }
+
+    /// Makes room for as many records and bytes as the batch before it has.
+    pub(super) fn reserve_like(&mut self, full: &Batch) {
+        self.promises.reserve(full.promises.len());
+        if let (State::Open(builder), None) = (&mut self.state, self.expected) {
+            builder.reserve(full.size_bytes().min(self.reserved));
         }
     }
 
@@ -242,8 +247,7 @@ impl Batch {
     pub(super) fn succeed(&mut self, partition: &TopicPartition, base: Option<Offset>) {
         for (place, promise) in (0..).zip(self.promises.drain(..)) {
             let offset = base.map(|base| base.plus(place));
-            // Whoever dropped the future does not want to know.
-            let _ = promise.send(Outcome::Ok(RecordMetadata { partition: partition.clone(), offset }));
+            promise.keep(Outcome::Ok(RecordMetadata { partition: partition.clone(), offset }));
         }
     }
 
@@ -260,8 +264,7 @@ impl Batch {
                 (Some(_), false) => Outcome::Unknown(error.clone()),
                 (None, false) => Outcome::Failed(error.clone()),
             };
-            // Whoever dropped the future does not want to know.
-            let _ = promise.send(outcome);
+            promise.keep(outcome);
         }
         records
     }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::{Producer, Shared};
-use crate::client::MetricsReader;
+use crate::client::{MetricsReader, Setbacks};
 use crate::driver::Platform;
 use crate::metrics::{ProducerMetrics, Sensor};
 
@@ -13,6 +13,7 @@ pub(super) struct Sensors {
     pub(super) failed: Sensor,
     /// In milliseconds.
     pub(super) request_latency: Sensor,
+    pub(super) retries: u64,
 }
 
 impl<P: Platform> Shared<P> {
@@ -37,6 +38,13 @@ impl<P: Platform> Producer<P> {
     #[must_use]
     pub fn metrics(&self) -> ProducerMetrics {
         self.shared.metrics()
+    }
+
+    /// What has held it up so far.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn setbacks(&self) -> Setbacks {
+        Setbacks { retries: self.shared.sensors.borrow().retries, ..self.shared.cluster.setbacks() }
     }
 
     /// For a task that reads the metrics while another one has the producer.

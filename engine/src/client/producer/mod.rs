@@ -15,6 +15,7 @@
 
 mod accumulator;
 mod batch;
+mod delivery;
 #[cfg(test)]
 mod idempotence_tests;
 mod identity;
@@ -41,7 +42,9 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use self::accumulator::Accumulator;
-use self::batch::{Batch, Content, Promise};
+use self::batch::{Batch, Content};
+pub use self::delivery::Report;
+use self::delivery::{Promise, Reports};
 use self::ownership::{Open, Ownership};
 use self::partitioner::{RoundRobin, Sticky, murmur2, partition_for_hash};
 pub use self::transaction::{BeginError, Transaction};
@@ -55,7 +58,7 @@ use crate::error::ErrorCode;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::offset::Offset;
 use crate::rng::Rng;
-use crate::time::{Duration, Instant, Timestamp};
+use crate::time::{Duration, Instant, Now, Timestamp};
 
 /// A record to send.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -128,7 +131,7 @@ struct Blocked {
 /// Whether a record could be put into a batch.
 enum Placed {
     /// It could; the sender should look at the batch if `wake`.
-    Done { wake: bool },
+    Done { partition: PartitionIndex, wake: bool },
     /// It could not.
     Blocked(Box<Blocked>, Obstacle),
 }
@@ -185,6 +188,7 @@ struct Shared<P: Platform> {
     signal: Rc<Signal>,
     state: RefCell<State>,
     sensors: RefCell<metrics::Sensors>,
+    reports: Rc<Reports>,
     /// Of a producer with a `transactional.id`.
     ownership: Option<Ownership<P>>,
 }
@@ -233,6 +237,7 @@ impl<P: Platform> Producer<P> {
             signal,
             state: RefCell::new(state),
             sensors: RefCell::default(),
+            reports: Rc::default(),
             ownership,
         });
         platform.spawner().spawn("producer-sender", sender::run(shared.clone()));
@@ -296,7 +301,7 @@ impl<P: Platform> Producer<P> {
         placed: Option<WhenPlaced>,
     ) -> impl Future<Output = Outcome<RecordMetadata>> + use<P> {
         let (promise, outcome) = oneshot::channel();
-        self.shared.accept(record, headers, hash, placed, promise);
+        self.shared.accept(record, headers, hash, placed, Promise::Future(promise));
         async move { outcome.await.unwrap_or(Outcome::Unknown(ClientError::Closed)) }
     }
 
@@ -340,7 +345,7 @@ impl<P: Platform> Shared<P> {
         let _ = flushed.await;
     }
 
-    /// Takes a record: into a batch if nothing is in its way, else in line.
+    /// Takes a record: into a batch if nothing is in its way, and then returns its partition, else in line.
     fn accept(
         &self,
         record: ProducerRecord,
@@ -348,7 +353,7 @@ impl<P: Platform> Shared<P> {
         hash: Option<u32>,
         placed: Option<WhenPlaced>,
         promise: Promise,
-    ) {
+    ) -> Option<PartitionIndex> {
         let ProducerRecord { topic, partition, key, value, timestamp } = record;
         let record = Content { key, value, headers };
         // A batch takes `batch.size` bytes of the buffer, however small its records are.
@@ -376,38 +381,42 @@ impl<P: Platform> Shared<P> {
         if let Some(error) = refused {
             self.note_failed(1);
             state.fail_transaction(&error);
-            // Whoever dropped the future does not want to know.
-            let _ = promise.send(Outcome::Failed(error));
-            return;
+            promise.keep(Outcome::Failed(error));
+            return None;
         }
         let number = state.accepted;
         state.accepted += 1;
-        let deadline = self.now().after(self.config.max_block);
+        let now = self.platform.clock().now();
+        let deadline = now.mono.after(self.config.max_block);
         let given = partition.is_some();
         let blocked =
             Blocked { topic, partition, given, hash, timestamp, record, number, deadline, placed, promise };
         if !state.blocked.is_empty() {
             state.blocked.push_back(blocked);
-            return;
+            return None;
         }
-        match self.place(state, blocked) {
-            Placed::Done { wake: false } => {}
-            Placed::Done { wake: true } => self.signal.raise(),
+        match self.place(state, blocked, now) {
+            Placed::Done { partition, wake } => {
+                if wake {
+                    self.signal.raise();
+                }
+                Some(partition)
+            }
             Placed::Blocked(blocked, _) => {
                 state.blocked.push_back(*blocked);
                 self.signal.raise();
+                None
             }
         }
     }
 
     /// Puts a record into a batch, if nothing is in its way.
-    fn place(&self, state: &mut State, blocked: Blocked) -> Placed {
+    fn place(&self, state: &mut State, blocked: Blocked, now: Now) -> Placed {
         let chosen = match self.choose(state, &blocked) {
             Ok(chosen) => chosen,
             Err(obstacle) => return Placed::Blocked(Box::new(blocked), obstacle),
         };
         let partition = TopicPartition { topic: blocked.topic.clone(), partition: chosen };
-        let now = self.platform.clock().now();
         let timestamp = blocked.timestamp.unwrap_or(now.wall);
         let is_spread = self.config.partitioner == Partitioner::Default
             && !blocked.given
@@ -423,7 +432,7 @@ impl<P: Platform> Shared<P> {
                 if let Some(placed) = blocked.placed {
                     placed(chosen);
                 }
-                Placed::Done { wake: appended.is_new || is_full }
+                Placed::Done { partition: chosen, wake: appended.is_new || is_full }
             }
             Err(promise) => {
                 let blocked = Blocked { partition: Some(chosen), promise, ..blocked };

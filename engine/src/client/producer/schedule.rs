@@ -165,7 +165,6 @@ impl Schedule {
 
 #[cfg(test)]
 mod tests {
-    use tokio::sync::oneshot;
 
     use super::super::batch::Content;
     use super::super::sequences::Identity;
@@ -225,7 +224,8 @@ mod tests {
 
         fn append(&mut self, index: i32, millis: u64) {
             let record = Content { key: None, value: None, headers: Vec::new() };
-            let (time, promise) = ((at(millis), Timestamp(0)), oneshot::channel().0);
+            let (time, promise) =
+                ((at(millis), Timestamp(0)), crate::client::producer::delivery::Promise::ignored());
             assert!(self.accumulator.append(&partition(index), &record, millis, time, promise).is_ok());
         }
 

@@ -16,7 +16,7 @@ use crate::client::backoff::Backoff;
 use crate::client::cluster::Route;
 use crate::client::connection::{Call, CallError, Connection, ConnectionError, Reply};
 use crate::client::outcome::{ClientError, Effect, Outcome, effect, is_stale_metadata};
-use crate::driver::{Alarm, Platform, Spawner as _};
+use crate::driver::{Alarm, Clock as _, Platform, Spawner as _};
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{ApiKey, ProducePartition, ProduceRequest, ProducedPartition, Request, Response};
@@ -220,6 +220,7 @@ impl<P: Platform> Sender<'_, P> {
             return;
         }
         batch.note_failure(failure.error, failure.doubtful);
+        self.shared.sensors.borrow_mut().retries += 1;
         let backoff = Backoff { base: config.retry_backoff, max: config.retry_backoff_max };
         batch.not_before = now.after(backoff.after(batch.failures, &mut state.rng));
         batch.failures = batch.failures.saturating_add(1);
@@ -326,7 +327,8 @@ impl<P: Platform> Sender<'_, P> {
     fn place_blocked(&self, state: &mut State, now: Instant) -> (bool, Option<Instant>) {
         while let Some(blocked) = state.blocked.pop_front() {
             cold_path();
-            let (error, promise) = match self.shared.place(state, blocked) {
+            let (error, promise) = match self.shared.place(state, blocked, self.shared.platform.clock().now())
+            {
                 Placed::Done { .. } => continue,
                 Placed::Blocked(blocked, Obstacle::Refused(error)) => (error, blocked.promise),
                 Placed::Blocked(blocked, obstacle) => {
@@ -346,8 +348,7 @@ impl<P: Platform> Sender<'_, P> {
             };
             state.fail_transaction(&error);
             self.shared.note_failed(1);
-            // Whoever dropped the future does not want to know.
-            let _ = promise.send(Outcome::Failed(error));
+            promise.keep(Outcome::Failed(error));
         }
         (false, None)
     }
@@ -462,8 +463,7 @@ impl<P: Platform> Sender<'_, P> {
 #[cold]
 fn give_up_waiting<P: Platform>(shared: &Shared<P>, state: &mut State, error: &ClientError) {
     for blocked in state.blocked.drain(..) {
-        // Whoever dropped the future does not want to know.
-        let _ = blocked.promise.send(Outcome::Failed(error.clone()));
+        blocked.promise.keep(Outcome::Failed(error.clone()));
         shared.note_failed(1);
     }
     while let Some(mut batch) = state.accumulator.take_any() {

@@ -74,6 +74,15 @@ impl FileLimit {
         text::unicode(&self.read(path)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
     }
 
+    /// Reads the settings of a properties file, in their order.
+    ///
+    /// # Errors
+    /// As [`FileLimit::read`], and if a line cannot be read.
+    pub fn read_settings(self, path: &Path) -> io::Result<Vec<(String, String)>> {
+        let text = text::Text::decode(&self.read(path)?).map_err(io::Error::other)?;
+        crate::config::properties::settings(&text.content).map_err(io::Error::other)
+    }
+
     /// Reads a stream to its end, but at most one byte past the limit.
     ///
     /// # Errors

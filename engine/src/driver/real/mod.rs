@@ -82,6 +82,12 @@ impl RealPlatform {
             LocalSpawner::default(),
         )
     }
+
+    /// The same platform with the clock of another, so that their times compare.
+    #[must_use]
+    pub fn with_clock(self, clock: RealClock) -> RealPlatform {
+        RealPlatform { clock, ..self }
+    }
 }
 
 impl Platform for RealPlatform {
