@@ -20,6 +20,6 @@ pub(crate) const CAPTURE_LINES: [Line; 4] = [
 pub(crate) fn capture(run: Run<'_>, number: usize, track: &CaptureTrack, desc: &str) -> Markup {
     let lines = CAPTURE_LINES
         .map(|(_, value)| track.points.iter().map(|point| (point.at_ns, value(point))).collect());
-    let title = format!("Changes of connector {} over virtual time", track.connector);
+    let title = format!("Changes of connector {} over time", track.connector);
     counts(run, (&format!("capture-{number}"), &title, desc), lines.into(), run.exhibit.duration_ns)
 }

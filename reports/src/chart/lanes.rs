@@ -48,7 +48,7 @@ pub(crate) fn fault_band(run: Run<'_>, desc: &str) -> Markup {
             (left_label(&format!("{} more", faults.len() - named), f64::from(faults_top + (lanes - 1) * 24) + 14.0))
         }
     };
-    time_panel(run, "faults", "Phases, key events and faults over virtual time", desc, height, &content)
+    time_panel(run, "faults", "Phases, key events and faults over time", desc, height, &content)
 }
 
 /// One fault: its name before the lane, hatching by family, what and whom in words.
@@ -124,7 +124,7 @@ pub(crate) fn broker_lanes(run: Run<'_>, desc: &str) -> Markup {
             }
         }
     };
-    time_panel(run, "brokers", "Brokers and their roles over virtual time", desc, height, &content)
+    time_panel(run, "brokers", "Brokers and their roles over time", desc, height, &content)
 }
 
 /// How many lanes the brokers of a run need: one for each replica.

@@ -32,7 +32,7 @@ pub(crate) fn latency(run: Run<'_>) -> Option<Markup> {
         (labels(exhibit, run.scale, &y, frame))
     };
     let desc = sentence(exhibit);
-    let title = "Latency over virtual time, log axis";
+    let title = "Latency over time, log axis";
     Some(panel_shell(run, &run.id("latency"), title, &desc, (frame.height, 2), &content))
 }
 

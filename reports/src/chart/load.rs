@@ -39,8 +39,12 @@ impl LoadChart {
     }
 }
 
-/// One small chart for each of `panels`, all on one scale.
-pub(crate) fn load_charts(test: &LoadTest, chart: LoadChart, panels: &[Panel<'_>]) -> Vec<Markup> {
+/// One small chart for each of `panels`, all on one scale. Their ids count from `first`.
+pub(crate) fn load_charts(
+    test: &LoadTest,
+    (chart, first): (LoadChart, usize),
+    panels: &[Panel<'_>],
+) -> Vec<Markup> {
     let points = || test.curves.iter().flat_map(|curve| &curve.points);
     let offered = || points().map(|point| point.offered);
     // What takes no time has no place on a logarithmic axis.
@@ -57,7 +61,7 @@ pub(crate) fn load_charts(test: &LoadTest, chart: LoadChart, panels: &[Panel<'_>
             LoadChart::Latency => ("latency", "p99 produce latency"),
         };
         let drawing = Drawing {
-            id: &format!("{kind}-{index}"),
+            id: &format!("{kind}-{}", first + index),
             title: &format!("{title}, by offered load: {name}"),
             desc: "The figures are in the table “All load levels”.",
             size: (FRAME.width * 2, FRAME.height * 2),

@@ -62,7 +62,7 @@ pub(crate) fn outcomes(run: Run<'_>, desc: &str) -> Markup {
         }
         @for (x, text) in outage_labels(run) { text.halo.outage-text x=(num(x)) y=(num(strip - 4.0)) { (text) } }
     };
-    time_panel(run, "outcomes", "Outcomes of sends over virtual time", desc, BARS + STRIP, &content)
+    time_panel(run, "outcomes", "Outcomes of sends over time", desc, BARS + STRIP, &content)
 }
 
 /// Length and place of the outages, the longest first; one that would cover the label of a longer one has none.

@@ -37,7 +37,7 @@ pub(crate) fn overview(run: Run<'_>, desc: &str) -> Markup {
         y += height;
     }
     let content = html! { @for lane in drawn { (lane) } };
-    time_panel(run, "overview", "Summary of the run over virtual time", desc, (y - TOP).max(1), &content)
+    time_panel(run, "overview", "Summary of the run over time", desc, (y - TOP).max(1), &content)
 }
 
 fn bar(run: Run<'_>, class: &str, (start_ns, end_ns): (u64, u64), y: u32) -> Markup {

@@ -32,7 +32,7 @@ pub(crate) fn owner_lanes(run: Run<'_>, number: usize, track: &GroupTrack, desc:
             (lane_of_owners(run, track, &lane.owners, y, row - 3))
         }
     };
-    let title = format!("Rebalances and owners of the partitions of {} over virtual time", track.group);
+    let title = format!("Rebalances and owners of the partitions of {} over time", track.group);
     time_panel(run, &format!("owners-{number}"), &title, desc, height, &content)
 }
 

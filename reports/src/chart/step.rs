@@ -40,19 +40,19 @@ pub(crate) fn isr(run: Run<'_>, number: usize, track: &IsrTrack, desc: &str) -> 
         }
         path.step d=(step_path(run, &points, y)) {}
     };
-    let title = format!("Size of the ISR of {} over virtual time", track.partition);
+    let title = format!("Size of the ISR of {} over time", track.partition);
     time_panel(run, &format!("isr-{number}"), &title, desc, HEIGHT, &content)
 }
 
 /// Lag in records.
 pub(crate) fn lag_records(run: Run<'_>, number: usize, track: &LagTrack, desc: &str) -> Markup {
-    let title = format!("Lag of {} in records over virtual time", track.group);
+    let title = format!("Lag of {} in records over time", track.group);
     lag(run, &format!("lag-{number}-records"), &title, desc, track, |window| window.records, format::count)
 }
 
 /// Age of the oldest unread record.
 pub(crate) fn lag_age(run: Run<'_>, number: usize, track: &LagTrack, desc: &str) -> Markup {
-    let title = format!("Age of the oldest record {} has not read, over virtual time", track.group);
+    let title = format!("Age of the oldest record {} has not read, over time", track.group);
     lag(run, &format!("lag-{number}-age"), &title, desc, track, |window| window.age_ns, format::tick)
 }
 

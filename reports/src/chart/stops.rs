@@ -20,7 +20,7 @@ pub(crate) fn stops(run: Run<'_>, desc: &str) -> Markup {
         }
     };
     let height = LANE * u32::try_from(lanes.len()).unwrap_or(0);
-    time_panel(run, "stops", "Stopped partitions and clients over virtual time", desc, height, &content)
+    time_panel(run, "stops", "Stopped partitions and clients over time", desc, height, &content)
 }
 
 /// One shade for each quarter of the lane that is stopped.

@@ -113,7 +113,7 @@ fn charts(test: &LoadTest) -> Markup {
         }
     }
     let all = |chart| {
-        let drawings = load_charts(test, chart, &panels);
+        let drawings = load_charts(test, (chart, 0), &panels);
         html! {
             div.multiples {
                 @for ((name, _), drawing) in panels.iter().zip(drawings) {

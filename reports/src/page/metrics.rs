@@ -49,7 +49,7 @@ fn panel(run: Run<'_>, number: usize, combined: &MetricSeries, all: &[MetricSeri
                     }
                 }
             }
-            (chart::metric(run, number, &lines, &format!("{} over virtual time", combined.name), &says))
+            (chart::metric(run, number, &lines, &format!("{} over time", combined.name), &says))
         }
     }
 }

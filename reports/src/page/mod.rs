@@ -6,6 +6,7 @@
 
 mod alerts;
 mod application;
+mod bench;
 mod campaign;
 mod configuration;
 mod connectors;
@@ -138,6 +139,7 @@ fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
     html! {
         (settings_read::summary(artifact))
         (verdict::section(artifact, headline))
+        @if let Some(bench) = &artifact.bench { (bench::summary(bench)) }
         (overview::section(artifact, shown))
         (contents(artifact, shown))
         (verdict::explanation(artifact, headline))
@@ -145,6 +147,7 @@ fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
         @if let Some((index, ..)) = shown { (player::section(artifact, index, &headline.sentence)) }
         (verdict::next_steps(artifact, shown.map(|(_, variant, exhibit)| (variant, exhibit))))
         (settings_read::section(artifact))
+        @if let Some(bench) = &artifact.bench { (bench::section(bench)) }
         (impact::section(artifact))
         (guarantees::section(artifact))
         (variants::section(artifact))
@@ -206,6 +209,10 @@ fn runs(artifact: &RunArtifact, open: usize) -> Markup {
 
 /// The run whose losses are shown open: the open one, or, if that lost nothing, the one with the most chains.
 fn lossy<'a>(artifact: &'a RunArtifact, shown: Option<Shown<'a>>) -> Option<Shown<'a>> {
+    // Clients cannot trace a record through the replicas.
+    if artifact.bench.is_some() {
+        return None;
+    }
     let lost = |(_, _, exhibit): &Shown<'a>| exhibit.impact.harm().lost > 0;
     if shown.as_ref().is_some_and(lost) {
         return shown;
@@ -240,7 +247,7 @@ fn other_runs(artifact: &RunArtifact, open: Option<Shown<'_>>, lossy: Option<Sho
                             @if !exhibit.reproduce.is_empty() { (parts::command_on_file(&exhibit.reproduce)) }
                             (timeline::body(index, exhibit, artifact.variants.len() <= VARIANTS_WITH_METRICS_MAX))
                             @if lossy == Some(index) { p { a href="#loss" { "Its lost records" } " are shown above." } }
-                            @else { (loss::body(index, exhibit)) }
+                            @else if artifact.bench.is_none() { (loss::body(index, exhibit)) }
                         }
                     }
                 }
@@ -255,6 +262,7 @@ fn contents(artifact: &RunArtifact, shown: Option<Shown<'_>>) -> Markup {
             ul {
                 @if artifact.alerts.is_some() { li { a href="#alerts" { "Alerts" } } }
                 @if shown.is_some_and(|(.., exhibit)| !exhibit.playback.steps.is_empty()) { li { a href="#player" { "Step by step" } } }
+                @if artifact.bench.is_some() { li { a href="#measurement" { "Measurement" } } }
                 @if !artifact.variants.is_empty() { li { a href="#impact" { "Impact" } } }
                 li { a href="#guarantees" { "Guarantees" } }
                 li { a href="#variants" { "Variants" } }
@@ -276,6 +284,12 @@ fn contents(artifact: &RunArtifact, shown: Option<Shown<'_>>) -> Markup {
 
 fn footer(artifact: &RunArtifact) -> Markup {
     let run = &artifact.run;
+    if artifact.bench.is_some() {
+        return html! {
+            p { "Tribunal " code { (run.engine_version) } " · run " code { (run.id) } }
+            p.muted { "All times are real. This page embeds the scenario and the results, for " code { "tribunal compare" } "." }
+        };
+    }
     html! {
         p {
             "Tribunal " code { (run.engine_version) } " · protocol variant " code { (run.protocol_variant) }

@@ -17,7 +17,7 @@ pub(super) fn section(artifact: &RunArtifact, shown: Option<(usize, &Variant, &E
     html! {
         @if !artifact.variants.is_empty() {
             section.overview aria-label="Overview" {
-                div.side-by-side { (grid(artifact)) (latency(&artifact.variants)) }
+                div.side-by-side { (grid(artifact)) (latency(artifact)) }
                 @if let Some((index, variant, exhibit)) = shown { (timeline(index, variant, exhibit)) }
             }
         }
@@ -63,7 +63,8 @@ fn grid(artifact: &RunArtifact) -> Markup {
 }
 
 /// Produce latency, unless only end-to-end latency tells the variants apart.
-fn latency(variants: &[Variant]) -> Markup {
+fn latency(artifact: &RunArtifact) -> Markup {
+    let variants = &artifact.variants;
     let of = |pick: fn(&Variant) -> Option<Percentiles>| -> Vec<(&str, Percentiles)> {
         let all = variants.iter().filter_map(|variant| Some((variant.label.as_str(), pick(variant)?)));
         all.filter(|(_, latency)| latency.samples > 0).collect()
@@ -77,6 +78,8 @@ fn latency(variants: &[Variant]) -> Markup {
     let has_groups = variants.iter().any(|variant| !variant.figures.groups.is_empty());
     let (title, rows) = if has_groups && !differ(&produce) && differ(&end_to_end) {
         ("End-to-end latency, with faults", end_to_end)
+    } else if artifact.bench.as_ref().is_some_and(|bench| bench.watched) {
+        ("Produce latency", produce)
     } else if produce.is_empty() {
         ("Produce latency, with faults", of(|variant| Some(variant.figures.latency.all)))
     } else {

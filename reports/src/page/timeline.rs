@@ -1,4 +1,4 @@
-//! The block of panels over one virtual time axis: faults, brokers, ISR, results, latency, groups, lag.
+//! The block of panels over one time axis: faults, brokers, ISR, results, latency, groups, lag.
 
 use maud::{Markup, html};
 use tribunal_results::artifact::{BrokerState, Exhibit, IsrTrack, LagTrack, ReplicaRole, Variant};
@@ -23,7 +23,7 @@ pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Mar
         section aria-labelledby="timeline" {
             h2 id="timeline" { "Timeline: " (parts::run_name(variant, exhibit)) }
             p.muted {
-                "All panels share one virtual time axis. Faults are tinted bands or, if there are many, a strip at the top of each panel; "
+                "All panels share one time axis. Faults are tinted bands or, if there are many, a strip at the top of each panel; "
                 "the numbers refer to the key events."
             }
             (body(index, exhibit, true))
@@ -36,7 +36,7 @@ pub(super) fn body(index: usize, exhibit: &Exhibit, with_metrics: bool) -> Marku
     let run = Run::new(index, exhibit);
     html! {
         div.timeline id=(format!("timeline-{index}")) data-run=(index) tabindex="0" role="group"
-            aria-label=(format!("Panels over virtual time, seed {}", exhibit.seed)) {
+            aria-label=(format!("Panels over time, seed {}", exhibit.seed)) {
             p.readout aria-live="off" {}
             (faults(run, exhibit))
             @if exhibit.impact.longest_stop() > 0 { (stops(run, exhibit)) }

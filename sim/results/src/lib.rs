@@ -13,6 +13,7 @@ pub mod glossary;
 pub mod swarm;
 
 mod backlog;
+mod bench;
 mod catch_up;
 mod cause;
 mod comparison;
@@ -34,6 +35,7 @@ pub mod variant;
 mod violations;
 
 pub use backlog::heaped_up;
+pub use bench::TextTable;
 pub use cause::{Cause, Condition, Explanation};
 pub use comparison::{ELIGIBLE_REPLICAS, much_longer, price_of};
 pub use fault_grid::{FaultCell, FaultGrid};

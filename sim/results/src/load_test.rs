@@ -5,7 +5,7 @@ pub const LOAD_PERCENTILES: [(u16, &str); 5] =
     [(5_000, "p50"), (9_000, "p90"), (9_900, "p99"), (9_990, "p99.9"), (9_999, "p99.99")];
 
 /// Several settings under rising load.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct LoadTest {
     /// Its title.
     pub title: String,

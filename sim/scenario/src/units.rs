@@ -256,7 +256,10 @@ fn duration_of_one(text: &str) -> Result<Duration, TextProblem> {
 }
 
 /// Reads `200B`, `2KiB`, `10MB` as bytes.
-pub(crate) fn size(text: &str) -> Result<u64, TextProblem> {
+///
+/// # Errors
+/// What is wrong and where in the text.
+pub fn size(text: &str) -> Result<u64, TextProblem> {
     let quantity = Quantity::read(text, "size", "`200B` or `2KiB`")?;
     if quantity.unit.is_empty() {
         return Err(bare_number(text, &format!("`{text}B` or `{text}KiB`")));

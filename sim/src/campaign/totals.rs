@@ -35,7 +35,7 @@ pub struct OutageFound {
     /// The faults among which [`prove`](super::prove) has to decide; empty if there is no doubt.
     pub suspects: Vec<String>,
     /// Place of the seed in the campaign.
-    place: usize,
+    pub place: usize,
 }
 
 /// What writes cost in each seed, every list ascending: how far seeds lie apart says which differences are chance.
@@ -53,16 +53,22 @@ pub struct SeedCosts {
 }
 
 impl SeedCosts {
-    fn of(measured: &Measured) -> SeedCosts {
-        let outside = &measured.latency.outside_faults;
+    /// Those of one run.
+    #[must_use]
+    pub fn of(
+        latency: &ProduceLatency,
+        end_to_end: &BTreeMap<String, Latencies>,
+        requests: u64,
+    ) -> SeedCosts {
+        let outside = &latency.outside_faults;
         let at =
             |hundredths| if outside.samples() > 0 { vec![outside.nanos_at(hundredths)] } else { Vec::new() };
-        let slowest = measured.end_to_end.values().map(|all| all.nanos_at(9_900)).max();
+        let slowest = end_to_end.values().map(|all| all.nanos_at(9_900)).max();
         SeedCosts {
             p50: at(5_000),
             p99: at(9_900),
             end_to_end: slowest.into_iter().collect(),
-            requests: vec![measured.counts.requests],
+            requests: vec![requests],
         }
     }
 
@@ -84,26 +90,27 @@ impl SeedCosts {
 /// The figures of one run on which variants are ranked, besides violations and latency. [`Spreads`] defines them.
 ///
 /// [`Spreads`]: tribunal_results::artifact::Spreads
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub(crate) struct RunFigures {
-    pub(crate) failed_millionths: u64,
-    pub(crate) uncommitted_millionths: u64,
-    pub(crate) queued_millionths: u64,
-    pub(crate) behind: u64,
-    pub(crate) outage_ns: u64,
-    pub(crate) stopped_millionths: u64,
-    pub(crate) read_wait_ns: u64,
-    pub(crate) repeated: u64,
-    pub(crate) unlimited_per_second: u64,
-    pub(crate) catch_up_ns: u64,
-    pub(crate) cross_rack_bytes: u64,
-    pub(crate) late_millionths: u64,
-    pub(crate) result_delay_ns: u64,
-    pub(crate) duplicate_changes: u64,
-    pub(crate) repeated_elsewhere: u64,
-    pub(crate) missing: u64,
-    pub(crate) stop_ns: u64,
-    pub(crate) ended: u64,
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "`Spreads` defines them")]
+pub struct RunFigures {
+    pub failed_millionths: u64,
+    pub uncommitted_millionths: u64,
+    pub queued_millionths: u64,
+    pub behind: u64,
+    pub outage_ns: u64,
+    pub stopped_millionths: u64,
+    pub read_wait_ns: u64,
+    pub repeated: u64,
+    pub unlimited_per_second: u64,
+    pub catch_up_ns: u64,
+    pub cross_rack_bytes: u64,
+    pub late_millionths: u64,
+    pub result_delay_ns: u64,
+    pub duplicate_changes: u64,
+    pub repeated_elsewhere: u64,
+    pub missing: u64,
+    pub stop_ns: u64,
+    pub ended: u64,
 }
 
 impl RunFigures {
@@ -172,7 +179,8 @@ pub struct Totals {
     pub between_racks: Option<RackTraffic>,
     /// Seed and lost records of the seed that lost most; the first of them.
     pub worst_loss: Option<(u64, u64)>,
-    worst_place: usize,
+    /// The place of that seed in the campaign.
+    pub worst_place: usize,
     /// Produce latency, histograms added.
     pub latency: ProduceLatency,
     /// The longest outage of a partition.
@@ -218,7 +226,7 @@ pub struct Totals {
     pub costs: SeedCosts,
     /// The figures of each run, in ascending order.
     #[serde(default)]
-    pub(crate) runs: Vec<RunFigures>,
+    pub runs: Vec<RunFigures>,
     /// Virtual time under load.
     pub load: Duration,
     /// Virtual time of all runs, in nanoseconds.
@@ -280,7 +288,7 @@ impl Totals {
         }
         Totals {
             outage_by_fault,
-            costs: SeedCosts::of(&measured),
+            costs: SeedCosts::of(&measured.latency, &measured.end_to_end, measured.counts.requests),
             runs: vec![RunFigures::of(&measured, summary)],
             impact: measured.impact,
             counts: measured.counts,

@@ -21,7 +21,7 @@ use crate::judge::{sites, stored};
 use crate::run::RunOutcome;
 
 /// Examples kept of one guarantee in one run.
-pub(super) const EXAMPLES_MAX: usize = 3;
+pub const EXAMPLES_MAX: usize = 3;
 
 /// How much a run deserves to be shown; the first is shown first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -39,7 +39,9 @@ pub enum Rank {
 pub struct Severity([u64; 9]);
 
 impl Severity {
-    fn of(account: &Account) -> Severity {
+    /// That of a run with this account.
+    #[must_use]
+    pub fn of(account: &Account) -> Severity {
         let (harm, clients) = (account.harm(), || account.clients.iter());
         let outages = clients().flat_map(|it| &it.outage).chain(&account.cluster.outage);
         Severity([
@@ -342,7 +344,9 @@ fn answer(plan: &Plan, facts: RunFacts<'_>, expectation: usize, condition: &Expr
     ClaimAnswer { expectation, holds, values: values.collect(), doubt, cause }
 }
 
-pub(super) fn rank(judged: &[Judged]) -> Rank {
+/// That of a run with these verdicts.
+#[must_use]
+pub fn rank(judged: &[Judged]) -> Rank {
     let one = |judged: &Judged| match judged.verdict {
         Verdict::Broken => Rank::Broken,
         Verdict::Allowed(_) => Rank::Allowed,

@@ -63,6 +63,7 @@ pub fn artifact(
         coverage: coverage(campaign),
         advice: campaign.advice.clone(),
         alerts: None,
+        bench: None,
     };
     if let Some((label, seed)) = leading_case(&artifact) {
         artifact.run.reproduce = replay_command("report.html", &label, seed);

@@ -56,6 +56,7 @@ pub(crate) fn with_windows(windows: u64) -> RunArtifact {
 fn without_causes(windows: u64) -> RunArtifact {
     let file = "leader-crash.toml";
     RunArtifact {
+        bench: None,
         format: FORMAT,
         run: RunIdentity { causes: Vec::new(), simulated: Vec::new(),
             id: "7f3a".to_owned(),

@@ -9,6 +9,7 @@
 
 mod alerts;
 mod assumption;
+mod bench;
 mod configuration;
 mod connector;
 mod exhibit;
@@ -30,6 +31,7 @@ use std::fmt;
 
 pub use alerts::{AlertFinding, AlertRule, AlertTrial, FindingKind, FiredAlert, RuleStatus};
 pub use assumption::Assumption;
+pub use bench::{Bench, BenchLatency, BenchRun, HookRun, LeaderChange, Limit, RateSearch, RateStep};
 pub use configuration::{Coverage, NotTested, Setting, Warning};
 pub use connector::{CapturePoint, CaptureTrack, ConnectorFigures};
 pub use exhibit::{
@@ -93,6 +95,9 @@ pub struct RunArtifact {
     /// What the user's alert rules did; absent unless some were given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alerts: Option<AlertTrial>,
+    /// What was measured on a real cluster; absent if the runs were simulated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bench: Option<Bench>,
 }
 
 /// Who ran, and how to run it again.

@@ -27,7 +27,11 @@ pub(crate) enum Comparison<'a> {
 /// reason to choose settings.
 pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison<'_>> {
     let mut verdicts = artifact.variants.iter().flat_map(|variant| &variant.verdicts);
-    if verdicts.any(|verdict| verdict.outcome == Outcome::Broken) {
+    // The runs of searches have different rates, and those of a generator at its limit measure the generator.
+    let is_unfair = |bench: &crate::artifact::Bench| !bench.searches.is_empty() || !bench.doubts().is_empty();
+    if verdicts.any(|verdict| verdict.outcome == Outcome::Broken)
+        || artifact.bench.as_ref().is_some_and(is_unfair)
+    {
         return None;
     }
     let table = Table::of(artifact)?;
@@ -39,8 +43,14 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison<'_>> {
         Ranking::Tie if table.ranks_latency => {
             Some(Comparison::Tie("No variant is clearly better than another.".to_owned()))
         }
-        Ranking::Tie => Some(Comparison::Tie(format!(
-            "No variant is clearly safer or more available. Run at least {LATENCY_RUNS_MIN} seeds to compare their latency."
-        ))),
+        Ranking::Tie => {
+            let advice = match artifact.bench {
+                Some(_) => format!("Pass --repeat {LATENCY_RUNS_MIN} or more"),
+                None => format!("Run at least {LATENCY_RUNS_MIN} seeds"),
+            };
+            Some(Comparison::Tie(format!(
+                "No variant is clearly safer or more available. {advice} to compare their latency."
+            )))
+        }
     }
 }

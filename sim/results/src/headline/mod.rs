@@ -115,7 +115,12 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
         return headline;
     }
     let lead = unmet.or_else(|| (!findings.is_empty()).then(|| findings.remove(0)));
-    let lead = lead.unwrap_or_else(|| Finding::new(Rank::Undecided, Word::Held, None, &held(artifact)));
+    let searches = artifact.bench.iter().flat_map(|bench| &bench.searches).filter(|one| one.is_decided());
+    let mut rates = searches.map(crate::artifact::RateSearch::sentence).collect::<Vec<_>>();
+    let lead = lead.unwrap_or_else(|| match std::mem::take(&mut rates).as_slice() {
+        [] => Finding::new(Rank::Undecided, Word::Held, None, &held(artifact)),
+        rates => Finding::new(Rank::Undecided, Word::Answer, None, &rates.join(" ")).because(held(artifact)),
+    });
     let own = lead.variant.as_slice();
     let scope = Scope { artifact, variants: if own.is_empty() { &variants } else { own } };
     let mut cause = vec![lead.cause.clone()];
@@ -135,7 +140,7 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     let named = |finding: &Finding<'_>| finding.verdict.map(|it| (it.guarantee.clone(), it.outcome));
     findings.retain(|it| it.sentence != lead.cause && (it.verdict.is_none() || named(it) != named(&lead)));
     let mut also = others(artifact, &findings, lead.verdict.map(|it| (it.guarantee.as_str(), it.outcome)));
-    also.extend(extent::notes(all));
+    also.extend(rates.into_iter().chain(extent::notes(all)));
     match comparison.filter(|_| lead.word.outcome() != Outcome::Broken) {
         Some(Comparison::Answer(answer)) => also.extend([answer.sentence, answer.details]),
         Some(Comparison::Tie(sentence)) if lead.word == Word::Held => also.push(sentence),
@@ -153,7 +158,9 @@ impl Headline {
         cause: &[String],
         also: &[String],
     ) -> Headline {
-        let cause = &[cause, simulated::sentence(&artifact.run.simulated).as_slice()].concat();
+        let measured = artifact.bench.as_ref().map(|bench| bench.basis(artifact.has_faults()));
+        let basis = measured.or_else(|| simulated::sentence(&artifact.run.simulated));
+        let cause = &[cause, basis.as_slice()].concat();
         let [cause, also] = [cause, also].map(|all| {
             all.iter().map(|it| it.trim()).filter(|it| !it.is_empty()).collect::<Vec<_>>().join(" ")
         });
@@ -323,6 +330,10 @@ fn held(artifact: &RunArtifact) -> String {
 fn confidence(artifact: &RunArtifact) -> String {
     let each = if artifact.variants.len() > 1 { " per variant" } else { "" };
     match artifact.variants.iter().map(|variant| variant.seeds).min().unwrap_or(0) {
+        _ if artifact.bench.as_ref().is_some_and(|bench| bench.watched) => String::new(),
+        1 if artifact.bench.is_some() => {
+            format!("One run{each} proves little: use --repeat before you decide.")
+        }
         1 => format!("One run{each} proves little: use more seeds before you decide."),
         runs => format!(
             "After {}{each} without a failure, the failure rate could still be up to {} (95 % confidence).",

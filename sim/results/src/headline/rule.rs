@@ -93,7 +93,9 @@ impl<'a> Scope<'_, 'a> {
             self.outage(),
             self.untested().or_else(|| self.undecided().or_else(|| self.waiting()).filter(|_| !has_ended)),
         ];
-        all.into_iter().flatten().collect()
+        let doubts = self.artifact.bench.iter().flat_map(crate::artifact::Bench::doubts);
+        let doubts = doubts.map(|sentence| Finding::new(Rank::Undecided, Word::Undecided, None, &sentence));
+        all.into_iter().flatten().chain(doubts).collect()
     }
 
     /// The client with the largest key, of those that have one; of equal ones the first.

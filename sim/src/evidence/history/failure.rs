@@ -61,7 +61,7 @@ impl SendFailure {
     }
 
     /// In the same words for all that failed alike, with the setting that ended it.
-    pub(crate) fn explanation(&self) -> Explanation {
+    pub fn explanation(&self) -> Explanation {
         match self {
             SendFailure::Error(error) => explanation(error),
             SendFailure::OverBuffer(bytes) => {

@@ -24,6 +24,7 @@ pub use groups::figures as group_figures;
 pub use incidents::incidents;
 pub use percentiles::percentiles;
 pub use replay::{command, hash_text, quoted, replay_command};
+pub use stops::stop_lanes;
 use tribunal_engine::time::Instant;
 use tribunal_results::artifact::{Exhibit, FaultBand, Outage, Phase as PhaseBand, Recovery};
 use tribunal_scenario::action::Action;
@@ -36,7 +37,7 @@ use crate::judge::promise::{Judgement, judge_all};
 use crate::run::RunOutcome;
 
 /// Windows the charts over time divide a run into.
-const WINDOWS: u64 = 200;
+pub const WINDOWS: u64 = 200;
 
 /// What the page shows of a run.
 #[must_use]

@@ -16,18 +16,27 @@ const STOP_MIN: Duration = Duration::from_secs(1);
 /// The name of a lane, and the stops of each partition or client in it.
 type Row = (String, Vec<Vec<Span>>);
 
-/// Those of partitions or topics, and then those of clients. Producers stop with their partitions, so they share one.
 pub(super) fn lanes(measured: &Measured, window_ns: u64) -> Vec<StopLane> {
     let mut partitions: BTreeMap<_, Vec<Span>> =
         measured.partitions.keys().map(|name| (name, Vec::new())).collect();
     for outage in measured.outages.iter().filter(|outage| outage.span.length() >= STOP_MIN) {
         partitions.entry(&outage.partition).or_default().push(outage.span);
     }
+    stop_lanes(partitions, &measured.client_events, window_ns)
+}
+
+/// Those of partitions or topics, and then those of clients. Producers stop with their partitions, so they share one.
+#[must_use]
+pub fn stop_lanes(
+    partitions: BTreeMap<&TopicPartition, Vec<Span>>,
+    clients: &[crate::judge::measure::ClientEvents],
+    window_ns: u64,
+) -> Vec<StopLane> {
     let by_topic = partitions.len() > LANES_MAX;
     let name = |(partition, stops): (&TopicPartition, _)| {
         (if by_topic { partition.topic.to_string() } else { partition.to_string() }, stops)
     };
-    let mut clients: Vec<_> = measured.client_events.iter().collect();
+    let mut clients: Vec<_> = clients.iter().collect();
     clients.sort_by_key(|client| (client.kind, client.name.len(), &client.name));
     let producers: BTreeSet<_> =
         clients.iter().filter(|it| it.kind == ClientKind::Producer).map(|it| &it.name).collect();

@@ -57,6 +57,14 @@ impl Latencies {
         self.count(nanos.max(1));
     }
 
+    /// Adds a value several times.
+    pub fn record_times(&mut self, nanos: u64, times: u64) {
+        self.max = self.max.max(nanos);
+        self.histogram_mut()
+            .record_n(nanos.max(1), times)
+            .expect("a histogram that resizes takes every value");
+    }
+
     fn count(&mut self, nanos: u64) {
         if self.many.is_none() && self.few.len() < FEW {
             self.few.push(nanos);
@@ -101,7 +109,7 @@ impl Latencies {
     }
 
     /// What a quantity asks for: its percentile, or else the largest value.
-    pub(super) fn figure(&self, quantity: &Quantity) -> Option<Duration> {
+    pub fn figure(&self, quantity: &Quantity) -> Option<Duration> {
         match quantity {
             Quantity::Percentile(hundredths, _) => self.percentile(*hundredths),
             _ => self.max(),

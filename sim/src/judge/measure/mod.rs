@@ -56,7 +56,7 @@ pub use end_to_end::Missed;
 pub use facts::RunFacts;
 pub use group::{Backlog, GroupFigures, Overload};
 use held_up::Turns;
-pub use impact::{ClientEvents, Fate, Harm};
+pub use impact::{ClientEvents, Fate, Harm, STOP_MIN, between, has_grown, merged};
 pub(crate) use joined::add_to;
 pub use latency::Latencies;
 use lingering::Lingering;
@@ -127,7 +127,8 @@ impl Span {
         self.end.since(self.start)
     }
 
-    pub(crate) fn overlaps(&self, other: &Span) -> bool {
+    /// Whether they have a moment in common.
+    pub fn overlaps(&self, other: &Span) -> bool {
         self.start <= other.end && other.start <= self.end
     }
 }
@@ -151,7 +152,7 @@ pub struct ProduceLatency {
 
 impl ProduceLatency {
     /// Those that a quantity with this window is about.
-    fn within(&self, window: Option<&Window>) -> Option<&Latencies> {
+    pub fn within(&self, window: Option<&Window>) -> Option<&Latencies> {
         match window {
             None | Some(Window::ByEnd) => Some(&self.all),
             Some(Window::OutsideFaults) => Some(&self.outside_faults),

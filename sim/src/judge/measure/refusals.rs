@@ -33,7 +33,8 @@ impl Refusals {
         }
     }
 
-    pub(crate) fn count(&mut self, Explanation { text, causes }: Explanation, sends: u64) {
+    /// Adds sends that failed for this reason.
+    pub fn count(&mut self, Explanation { text, causes }: Explanation, sends: u64) {
         self.0.entry(text).or_insert_with_key(|why| Refusal { why: why.clone(), causes, sends: 0 }).sends +=
             sends;
     }

@@ -100,7 +100,9 @@ fn judgement<'a>(finished: &FinishedRun<'_>, run: &RunOutcome, finding: &'a Find
     Judgement { finding, allowed_by, follows_from, verdict }
 }
 
-fn sum_up(allowed_by: &[Option<AllowedBy>]) -> Verdict {
+/// The verdict on some violations, each with what allows it.
+#[must_use]
+pub fn sum_up(allowed_by: &[Option<AllowedBy>]) -> Verdict {
     let mut reasons: BTreeMap<&AllowedBy, usize> = BTreeMap::new();
     for one in allowed_by {
         match one {

@@ -6,22 +6,27 @@ use tribunal_scenario::plan::{Pace, ProducerPlan, RateCurve};
 
 use super::unlimited::{BURST, SEND_TIME};
 
+/// The schedule of one client.
 #[derive(Clone)]
-pub(super) enum Arrivals {
+pub enum Arrivals {
     /// With this mean time between two records.
     Constant(Duration),
     /// In a load from `start` to `end`.
     Steps {
+        /// Its rate.
         curve: RateCurve,
+        /// Its start.
         start: Instant,
+        /// Its end.
         end: Instant,
     },
+    /// Without gaps.
     Unlimited,
 }
 
 impl Arrivals {
     /// In a load from `start` to `end`. A client that restarts continues with the step of that time.
-    pub(super) fn new(kind: &ProducerPlan, start: Instant, end: Instant) -> Arrivals {
+    pub fn new(kind: &ProducerPlan, start: Instant, end: Instant) -> Arrivals {
         match &kind.pace {
             Pace::Constant => Arrivals::Constant(kind.rate.interval()),
             Pace::Steps(steps) => {
@@ -32,7 +37,7 @@ impl Arrivals {
     }
 
     /// The time of the record after the one that was scheduled for `last`. If none follows, it is not before the end of the load.
-    pub(super) fn after(&self, last: Instant, now: Instant, rng: &mut Rng) -> Instant {
+    pub fn after(&self, last: Instant, now: Instant, rng: &mut Rng) -> Instant {
         // Exponential gaps: arrivals that know nothing of each other, bursts included.
         let mut gap = || -libm::log(1.0 - rng.unit());
         match self {

@@ -8,13 +8,14 @@ use tribunal_scenario::plan::{Keys, Skew};
 
 /// Draws keys, from 0.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct KeyChoice {
+pub struct KeyChoice {
     distinct: u32,
     zipf: Option<Zipf>,
 }
 
 impl KeyChoice {
-    pub(super) fn new(keys: Keys) -> KeyChoice {
+    /// From these keys.
+    pub fn new(keys: Keys) -> KeyChoice {
         let zipf = match keys.skew {
             Skew::Even => None,
             Skew::Zipf { exponent } => Some(Zipf::new(keys.distinct, exponent)),
@@ -23,7 +24,7 @@ impl KeyChoice {
     }
 
     /// The next key; `None` for records without key.
-    pub(super) fn draw(&self, rng: &mut Rng) -> Option<u64> {
+    pub fn draw(&self, rng: &mut Rng) -> Option<u64> {
         match self.zipf {
             _ if self.distinct == 0 => None,
             None => Some(rng.below(u64::from(self.distinct))),

@@ -24,7 +24,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+pub use arrivals::Arrivals;
 use hooks::Workload;
+pub use keys::KeyChoice;
 pub use members::{Members, SlowWork};
 pub(super) use operator::{FINAL_READ, read_logs};
 pub use operator::{

@@ -43,6 +43,11 @@ impl Which {
     pub(super) fn open(&self, streams: &mut Streams<'_>) -> io::Result<Option<Opened>> {
         let file = self.file.display().to_string();
         let (name, source, seeds, recorded, artifact) = match files::artifact(&self.file)? {
+            Some(Ok(artifact)) if artifact.bench.is_some() => {
+                return Err(io::Error::other(format!(
+                    "{file} is a measurement of a real cluster, which cannot be replayed"
+                )));
+            }
             Some(Ok(artifact)) => {
                 let seeds = SeedSet::List(artifact.campaign.seeds.clone());
                 (

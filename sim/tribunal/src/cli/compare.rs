@@ -22,7 +22,7 @@ Examples:
   tribunal compare before/report.html after/report.html
   tribunal compare main/run.json branch/run.json --fail-on worse
 
-Reads report.html or run.json. Variants are matched by label; if each report has only one, those two are compared.
+Reads report.html, run.json or bench.json. Variants are matched by label; if each report has only one, those two are compared.
 The first common seed is run again to find the first event that differs, which requires reports from this build.")]
 pub(super) struct Arguments {
     /// The report before the change
@@ -73,6 +73,17 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if before.run.network != after.run.network {
         let _ = writeln!(text, "network {} -> {}", before.run.network, after.run.network);
     }
+    for (name, bench) in [("before", before), ("after", after)]
+        .into_iter()
+        .filter_map(|(name, one)| Some((name, one.bench.as_ref()?)))
+    {
+        let _ = write!(
+            text,
+            "\n{name}, on cluster {}\n{}",
+            bench.cluster_id,
+            super::bench::rates(bench, streams.style)
+        );
+    }
     let alone = [("before", alone(&before.variants, &pairs)), ("after", alone(&after.variants, &pairs))];
     if alone.iter().any(|(_, labels)| !labels.is_empty()) {
         let title = streams.style.bold("Not compared");
@@ -86,7 +97,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     section(&mut text, streams.style, "Settings", &settings(before, after), "no difference");
     section(&mut text, streams.style, "Figures", &figures(&pairs), none);
     write!(streams.out, "{text}")?;
-    let exit = first_event(before, after, pairs.first(), streams)?;
+    let is_simulated = before.bench.is_none() && after.bench.is_none();
+    let exit = if is_simulated { first_event(before, after, pairs.first(), streams)? } else { Exit::Met };
     match arguments.fail_on {
         Some(FailOn::Worse) => Ok(exit.gravest(gate([before, after], &pairs, streams)?)),
         None => Ok(exit),

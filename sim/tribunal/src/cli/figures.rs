@@ -18,7 +18,7 @@ const SIGNS: [&str; 9] = ["¹", "²", "³", "⁴", "⁵", "⁶", "⁷", "⁸", "
 pub(super) fn draw(artifact: &RunArtifact, style: Style) -> String {
     let mut table = Table { variants: &artifact.variants, rows: Vec::new(), notes: Vec::new() };
     table.verdicts(artifact);
-    table.figures();
+    table.figures(artifact);
     let mut drawn = table::draw(&table.rows, style);
     drawn.extend(SIGNS.iter().zip(&table.notes).map(|(sign, note)| format!("{sign} {note}\n")));
     if table.notes.len() > SIGNS.len() {
@@ -119,10 +119,10 @@ impl Table<'_> {
         (Some(verdict.outcome), text)
     }
 
-    fn figures(&mut self) {
+    fn figures(&mut self, artifact: &RunArtifact) {
         let variants = self.variants;
         if variants.iter().any(Variant::has_producers) {
-            self.of_producers_and_consumers();
+            self.of_producers_and_consumers(artifact);
         }
         self.of_clients(&Variant::stream_rows(variants));
         self.of_clients(&Variant::connector_rows(variants));
@@ -141,7 +141,7 @@ impl Table<'_> {
         }
     }
 
-    fn of_producers_and_consumers(&mut self) {
+    fn of_producers_and_consumers(&mut self, artifact: &RunArtifact) {
         let variants = self.variants;
         let figures = || variants.iter().map(|variant| &variant.figures);
         let unlimited = figures().flat_map(|all| &all.throughput).filter(|(_, one)| one.unlimited);
@@ -155,10 +155,14 @@ impl Table<'_> {
                 Some(FigureCell::new(one.in_words(), u64::MAX - one.records_per_second))
             },
         ));
-        self.row("produce p50 / p99 outside faults", |variant| {
-            Some(&variant.figures.latency.outside_faults).filter(|all| all.samples > 0).map(p50_and_p99)
-        });
-        let readers = figures().flat_map(|all| all.end_to_end.keys());
+        // A measurement has a table of its latencies, which leaves out percentiles that have too few samples.
+        let is_measured = artifact.bench.is_some();
+        if !is_measured || artifact.has_faults() {
+            self.row("produce p50 / p99 outside faults", |variant| {
+                Some(&variant.figures.latency.outside_faults).filter(|all| all.samples > 0).map(p50_and_p99)
+            });
+        }
+        let readers = figures().flat_map(|all| all.end_to_end.keys()).filter(|_| !is_measured);
         self.of_clients(&FigureRow::of_each(
             variants,
             "consumer",

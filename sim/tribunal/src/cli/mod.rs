@@ -9,6 +9,7 @@
 mod alerts;
 mod application;
 mod application_result;
+mod bench;
 mod case;
 mod check;
 mod compare;
@@ -88,6 +89,7 @@ Start here:
   tribunal run leader-crash                        run a scenario and write a report
   tribunal trial --producer producer.properties    test your own settings against common failures
   tribunal try --input orders=FILE -- COMMAND      test your own application against common failures
+  tribunal bench --bootstrap localhost:9092        measure a real cluster
   tribunal swarm --for 1m                          look for failures in random scenarios
   tribunal new my-scenario                         create a starter scenario
   tribunal check my-scenario.toml                  validate a scenario and show its plan
@@ -117,6 +119,8 @@ enum Command {
     Trial(new::TrialArguments),
     /// Test your own application: run it against a cluster, inject faults, and judge what it loses
     Try(application::Arguments),
+    /// Measure a real cluster: latency, the highest rate, and whether it loses records while brokers restart
+    Bench(Box<bench::Arguments>),
     /// Draw random clusters, settings, loads and faults, and shrink what they find
     Swarm(swarm::Arguments),
     /// Inject each known bug into drawn worlds, and show the first world that finds it
@@ -208,6 +212,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::Merge(arguments) => merge::execute(&arguments, streams),
         Command::Trial(arguments) => new::trial(&arguments, streams),
         Command::Try(arguments) => application::execute(&arguments, streams),
+        Command::Bench(arguments) => bench::execute(&arguments, streams),
         Command::Swarm(arguments) => swarm::execute(&arguments, streams),
         Command::KnownBugs(arguments) => known_bugs::execute(&arguments, streams),
         Command::New(arguments) => new::new(&arguments, streams),

@@ -58,7 +58,7 @@ pub(super) struct Output {
 
 /// What fails a run besides its expectations.
 #[derive(ValueEnum, Clone, Copy, Debug)]
-enum FailOn {
+pub(super) enum FailOn {
     /// Records were lost, skipped or dropped
     Loss,
     /// A client stopped for good, sends failed or blocked, or an outage lasted as long as its fault
@@ -68,7 +68,7 @@ enum FailOn {
 }
 
 impl FailOn {
-    fn gate(self) -> Gate {
+    pub(super) fn gate(self) -> Gate {
         match self {
             FailOn::Loss => Gate::Loss,
             FailOn::Outage => Gate::Outage,

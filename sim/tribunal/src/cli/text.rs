@@ -46,6 +46,11 @@ impl Page<'_> {
             self.headline(style),
             self.refused(style),
             self.head(style),
+            self.artifact
+                .bench
+                .as_ref()
+                .map(|bench| super::bench::sections(bench, style))
+                .unwrap_or_default(),
             table::faults(self.artifact, style),
             self.expectations(style),
             self.table(style),
@@ -79,10 +84,11 @@ impl Page<'_> {
             planted => format!(", protocol {planted}"),
         };
         let partial = if artifact.run.partial { "  PARTIAL: interrupted" } else { "" };
-        let facts = format!(
-            "{variants} × {seeds}, {} network, engine {}{protocol}",
-            artifact.run.network, artifact.run.engine_version
-        );
+        let (network, version) = (&artifact.run.network, &artifact.run.engine_version);
+        let facts = match &artifact.bench {
+            Some(bench) => format!("{variants} × {seeds}, measured on cluster {}", bench.cluster_id),
+            None => format!("{variants} × {seeds}, {network} network, engine {version}{protocol}"),
+        };
         let name = &artifact.scenario.name;
         let fits = name.chars().count() + facts.chars().count() + partial.len() + 2 <= style.width;
         let between = if fits { "  " } else { "\n" };
@@ -167,6 +173,7 @@ impl Page<'_> {
         }
         let mut verdicts = self.artifact.variants.iter().flat_map(|variant| &variant.verdicts);
         if verdicts.any(|verdict| verdict.outcome == Outcome::Held)
+            && self.artifact.bench.is_none()
             && let Some(seeds) = self.artifact.variants.iter().map(|variant| variant.seeds).min()
         {
             drawn.push_str(&what_held_proves(seeds));

@@ -12,8 +12,10 @@ mod producer;
 mod stream;
 mod work;
 
+pub use periods::{between, merged};
 use std::collections::BTreeMap;
 use std::time::Duration;
+pub use work::has_grown;
 
 use periods::Periods;
 use tribunal_engine::id::TopicPartition;
@@ -29,7 +31,7 @@ use crate::checker::{Case, Recovery};
 use crate::run::RunOutcome;
 
 /// A shorter time without progress is latency.
-const STOP_MIN: Duration = Duration::from_secs(1);
+pub const STOP_MIN: Duration = Duration::from_secs(1);
 
 /// One site of a run. Without sites it is the whole run.
 #[derive(Clone, Copy)]

@@ -140,7 +140,7 @@ impl Period<'_> {
 }
 
 /// The same times without overlaps, in order.
-pub(super) fn merged(mut spans: Vec<Span>) -> Vec<Span> {
+pub fn merged(mut spans: Vec<Span>) -> Vec<Span> {
     spans.sort_unstable();
     spans.dedup_by(|next, last| {
         let overlaps = next.start <= last.end;
@@ -153,7 +153,7 @@ pub(super) fn merged(mut spans: Vec<Span>) -> Vec<Span> {
 }
 
 /// What [`merged`] times leave of a time.
-pub(super) fn between(spans: &[Span], time: Span) -> Vec<Span> {
+pub fn between(spans: &[Span], time: Span) -> Vec<Span> {
     let starts = [time.start].into_iter().chain(spans.iter().map(|span| span.end));
     let ends = spans.iter().map(|span| span.start).chain([time.end]);
     let gaps =

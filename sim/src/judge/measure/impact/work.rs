@@ -51,10 +51,16 @@ pub(super) fn stops(work: &[Work], usual: Duration) -> Vec<Span> {
     waits.filter(|wait| wait.length() >= STOP_MIN + usual).collect()
 }
 
+/// Whether a backlog grew whose oldest record had these ages, at even intervals: it was always older in the last quarter of the time
+/// than it was at best in the first one, and in the third. So neither batches nor a single delay count.
+#[must_use]
+pub fn has_grown(ages: &[Duration], usual: Duration) -> bool {
+    let least = |quarter: usize| ages[ages.len() * quarter / 4..ages.len() * (quarter + 1) / 4].iter().min();
+    let (Some(first), Some(third), Some(last)) = (least(0), least(2), least(3)) else { return false };
+    *last > *first + STOP_MIN + usual && last > third
+}
+
 /// The records that waited at the end of a time in which the backlog grew; `None` if it did not. `work` is in the order of `due`.
-///
-/// A backlog grew if its oldest record was always older in the last quarter of the time than it was at best in the first one, and in
-/// the third. So neither batches nor a single delay count.
 pub(super) fn backlog(work: &[Work], time: Span, usual: Duration) -> Option<u64> {
     const SAMPLES: u32 = 64;
     if time.length() < TREND_MIN {
@@ -68,10 +74,7 @@ pub(super) fn backlog(work: &[Work], time: Span, usual: Duration) -> Option<u64>
             work.get(oldest).map_or(Duration::ZERO, |one| at.since(one.due))
         })
         .collect();
-    let least: Vec<Duration> =
-        ages.chunks(ages.len() / 4).filter_map(|ages| ages.iter().copied().min()).collect();
-    let has_grown = least[3] > least[0] + STOP_MIN + usual && least[3] > least[2];
-    has_grown.then(|| {
+    has_grown(&ages, usual).then(|| {
         work[oldest..].iter().filter(|one| one.due <= time.end && time.end < one.until).count() as u64
     })
 }

@@ -1,0 +1,268 @@
+//! Injects the faults of a plan: into the load's own clients, through the admin client, or through the user's hooks.
+
+mod check;
+mod operate;
+mod target;
+mod trigger;
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+
+pub(crate) use check::needs;
+use futures_util::StreamExt as _;
+use futures_util::future::{LocalBoxFuture, join_all};
+use futures_util::stream::FuturesUnordered;
+use target::Victim;
+use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::id::NodeId;
+use tribunal_engine::time::{Duration, Instant};
+use tribunal_results::artifact::HookRun;
+use tribunal_scenario::action::Action;
+use tribunal_scenario::plan::{FaultPlan, Injection, Moment};
+use tribunal_scenario::timer::Timer;
+use tribunal_sim::judge::measure::Span;
+
+use crate::board::Schedule;
+use crate::client::Command;
+use crate::nanos;
+use crate::run::{Director, TICK};
+
+/// What the placeholders of a hook stand for.
+pub(crate) struct Node {
+    pub(crate) id: NodeId,
+    pub(crate) host: Option<String>,
+    pub(crate) rack: Option<String>,
+}
+
+/// Which command of a hook.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Edge {
+    Begin,
+    End,
+}
+
+/// How a command of a hook ended.
+pub(crate) struct Call {
+    pub(crate) command: String,
+    pub(crate) has_started: bool,
+    pub(crate) exit_code: Option<i32>,
+    pub(crate) output: String,
+}
+
+/// The commands that do to a broker what an action says.
+pub(crate) trait Hooks {
+    /// `None` if the hook has no such command.
+    fn call<'a>(&'a self, action: &'a str, edge: Edge, node: &'a Node) -> LocalBoxFuture<'a, Option<Call>>;
+}
+
+/// One time that a fault fired.
+pub(crate) struct Firing {
+    /// Indexes into the plan's faults, and into that fault's injections.
+    pub(crate) fault: usize,
+    pub(crate) injection: usize,
+    pub(crate) span: Span,
+    /// When it was active on each of its targets: until its end was begun.
+    pub(crate) turns: Vec<Span>,
+    pub(crate) nodes: Vec<NodeId>,
+    pub(crate) clients: Vec<usize>,
+    /// Why it was not injected, or not ended.
+    pub(crate) failure: Option<String>,
+}
+
+/// What the faults of a run did.
+#[derive(Default)]
+pub(crate) struct Injected {
+    pub(crate) firings: Vec<Firing>,
+    pub(crate) hooks: Vec<HookRun>,
+}
+
+struct Injector<'a, P: Platform> {
+    director: &'a Director<'a, P>,
+    schedule: Schedule,
+    /// What was sent and acknowledged during the warm-up.
+    before: Cell<Option<(u64, u64)>>,
+    /// What a fault has down, or has removed, or not yet added.
+    absent: RefCell<BTreeSet<Victim>>,
+    hooks: RefCell<Vec<HookRun>>,
+}
+
+/// Fires faults until the load has ended, and then ends those that last.
+pub(crate) async fn inject<P: Platform>(director: &Director<'_, P>, schedule: Schedule) -> Injected {
+    let (workload, clock) = (&director.board.workload, director.clock());
+    let late = (0..workload.clients.len()).filter(|client| workload.is_late(workload.clients[*client]));
+    let absent = RefCell::new(late.map(Victim::Client).collect());
+    let injector =
+        Injector { director, schedule, before: Cell::new(None), absent, hooks: RefCell::default() };
+    let timer = |fault: &FaultPlan| {
+        let weights = fault.injections.iter().map(|injection| injection.weight).collect();
+        Timer::new(&fault.name, (&fault.trigger, fault.chance), weights, &director.board.rng, schedule.start)
+    };
+    let (faults, mut firings, mut active) = (&workload.plan.faults, Vec::new(), FuturesUnordered::new());
+    let mut timers: Vec<Timer> = faults.iter().map(timer).collect();
+    while !faults.is_empty() && !director.is_load_over.get() {
+        for (index, fault) in faults.iter().enumerate().filter(|_| director.now() >= schedule.start) {
+            let (timer, now) = (&mut timers[index], director.now());
+            if !timer.is_due(now, |condition| injector.is_true(condition)) {
+                continue;
+            }
+            let Some(drawn) = timer.draw() else { continue };
+            let injection = &fault.injections[drawn];
+            let Some(victims) = injector.victims(injection, &mut timer.rng) else { continue };
+            let duration = injection.duration.map(|range| range.at(timer.rng.unit()));
+            let mut gap = || injection.stagger.map_or(Duration::ZERO, |range| range.at(timer.rng.unit()));
+            let turns = victims
+                .into_iter()
+                .scan(now, |at, victim| Some((victim, std::mem::replace(at, at.after(gap())))));
+            active.push(injector.fire((index, drawn), turns.collect(), duration));
+            let moments = timer.has_fired();
+            timers.iter_mut().for_each(|timer| timer.hear(&fault.name, moments, now));
+        }
+        match clock.timeout(TICK, active.next()).await {
+            Ok(Some(firing)) => {
+                timers
+                    .iter_mut()
+                    .for_each(|timer| timer.hear(&faults[firing.fault].name, &[Moment::End], director.now()));
+                firings.push(firing);
+            }
+            Ok(None) => clock.sleep(TICK).await,
+            Err(_) => {}
+        }
+    }
+    firings.extend(active.collect::<Vec<_>>().await);
+    firings.sort_by_key(|firing| firing.span.start);
+    let mut hooks = injector.hooks.take();
+    hooks.sort_by_key(|hook| hook.start_ns);
+    Injected { firings, hooks }
+}
+
+impl<P: Platform> Injector<'_, P> {
+    /// Strikes each victim at its time. Without victims, it is an operation on a topic.
+    async fn fire(
+        &self,
+        (fault, injection): (usize, usize),
+        turns: Vec<(Victim, Instant)>,
+        duration: Option<Duration>,
+    ) -> Firing {
+        let (plan, start) = (&self.director.board.workload.plan.faults[fault], self.director.now());
+        let own = &plan.injections[injection];
+        let mut firing = Firing {
+            fault,
+            injection,
+            span: Span { start, end: start },
+            turns: Vec::new(),
+            nodes: Vec::new(),
+            clients: Vec::new(),
+            failure: None,
+        };
+        self.director.active_faults.update(|(count, ended)| (count + 1, ended));
+        if turns.is_empty() {
+            firing.failure = self.operate(&own.action).await.err();
+        }
+        let duration = duration.or(own.action.ends_by_itself().then_some(Duration::ZERO));
+        let strike = async |(victim, at): (Victim, Instant)| {
+            let is_in_time = self.director.during_load_until(Some(at)).await;
+            let turn = async { (victim, self.strike(&plan.name, own, victim, duration).await) };
+            if is_in_time { Some(turn.await) } else { None }
+        };
+        for (victim, turn) in join_all(turns.into_iter().map(strike)).await.into_iter().flatten() {
+            match victim {
+                Victim::Node(id) => firing.nodes.push(id),
+                Victim::Client(client) => firing.clients.push(client),
+            }
+            match turn {
+                Ok(turn) => firing.turns.push(turn),
+                Err(why) => firing.failure = Some(why),
+            }
+        }
+        firing.span.end = self.director.now();
+        self.director.active_faults.update(|(count, _)| (count - 1, firing.span.end));
+        firing
+    }
+
+    /// Begins a fault, waits, and ends it. Returns when it was active.
+    async fn strike(
+        &self,
+        fault: &str,
+        injection: &Injection,
+        victim: Victim,
+        duration: Option<Duration>,
+    ) -> Result<Span, String> {
+        let (director, action, start) = (self.director, &injection.action, self.director.now());
+        self.absent.borrow_mut().insert(victim);
+        let (begun, must_end) = match victim {
+            Victim::Node(id) => self.hook(fault, action, Edge::Begin, id).await,
+            Victim::Client(client) => {
+                director.tell(client, &commands(injection).0);
+                (Ok(()), true)
+            }
+        };
+        if begun.is_ok() {
+            director.during_load_until(duration.map(|duration| director.now().after(duration))).await;
+        }
+        let turn = Span { start, end: director.now() };
+        let ended = match victim {
+            Victim::Node(id) if must_end => self.hook(fault, action, Edge::End, id).await.0,
+            Victim::Node(_) => Ok(()),
+            Victim::Client(client) => {
+                commands(injection).1.into_iter().for_each(|command| director.tell(client, &command));
+                Ok(())
+            }
+        };
+        if *action != Action::Remove {
+            self.absent.borrow_mut().remove(&victim);
+        }
+        begun.and(ended).map(|()| turn)
+    }
+
+    /// Calls a hook, and says whether it has started. If it fails, nobody knows the state of the cluster, so the load stops.
+    async fn hook(&self, fault: &str, action: &Action, edge: Edge, id: NodeId) -> (Result<(), String>, bool) {
+        let director = self.director;
+        let node = {
+            let view = director.view.borrow();
+            let broker = view.brokers.get(&id);
+            let host = broker
+                .map(|broker| broker.endpoint.host.to_string())
+                .or_else(|| view.controller_hosts.get(&id).cloned());
+            Node { id, host, rack: broker.and_then(|broker| broker.rack.clone()) }
+        };
+        let since_origin = || nanos(director.now().since(self.schedule.origin));
+        let start_ns = since_origin();
+        let Some(Call { command, has_started, exit_code, output }) =
+            director.setup.hooks.call(action.name(), edge, &node).await
+        else {
+            return (Ok(()), false);
+        };
+        let result = match exit_code {
+            Some(0) => Ok(()),
+            Some(code) => Err(format!("the hook `{command}` exited with {code}")),
+            None => {
+                Err(format!("the hook `{command}` failed: {}", output.lines().last().unwrap_or_default()))
+            }
+        };
+        if let Err(why) = &result {
+            director.stop_load(Some(why.clone()));
+        }
+        self.hooks.borrow_mut().push(HookRun {
+            fault: fault.to_owned(),
+            command,
+            start_ns,
+            end_ns: since_origin(),
+            exit_code,
+            output,
+        });
+        (result, has_started)
+    }
+}
+
+/// What begins a fault in a client, and what ends it.
+fn commands(injection: &Injection) -> (Command, Option<Command>) {
+    let start = Command::Start(injection.config.clone());
+    match injection.action {
+        Action::Restart => (Command::Stop, Some(start)),
+        Action::Pause => (Command::Pause, Some(Command::Resume)),
+        Action::SlowWork { factor } => (Command::SlowWork(factor), Some(Command::SlowWork(1))),
+        Action::Add => (start, None),
+        Action::Remove => (Command::Stop, None),
+        _ => (Command::Crash, Some(start)),
+    }
+}

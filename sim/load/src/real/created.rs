@@ -1,0 +1,251 @@
+//! What a measurement has created in a cluster. Each name is on disk before it is in the cluster, and only these names are deleted.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tribunal_engine::client::{Admin, ClientError, Kafka, Outcome, block_on};
+use tribunal_engine::driver::real::{FileLimit, RealPlatform};
+use tribunal_engine::driver::{Clock as _, Platform as _};
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::id::{TopicId, TopicName};
+use tribunal_engine::message::TopicRef;
+
+use super::Cluster;
+use crate::client::Pausable;
+use crate::topics;
+use crate::workload::Workload;
+
+const FILE: &str = "created.json";
+const LIMIT: FileLimit = FileLimit { kind: "this list", bytes: 16 << 20, streams: false };
+/// A group can be deleted only when the sessions of its dead members have expired.
+const CLEAN_MAX: Duration = Duration::from_secs(120);
+
+pub(super) type Real = Pausable<RealPlatform>;
+
+/// The content of `created.json`.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Leftovers {
+    format: u32,
+    cluster_id: String,
+    /// What all names begin with.
+    prefix: String,
+    /// Each topic with its id, once that is known.
+    pub topics: BTreeMap<String, Option<String>>,
+    /// The ids of groups.
+    pub groups: BTreeSet<String>,
+    /// The `end` commands of hooks whose `begin` has started.
+    pub hooks_due: Vec<String>,
+    /// Why something could not be deleted.
+    #[serde(skip)]
+    pub problem: Option<String>,
+}
+
+impl Leftovers {
+    /// Whether nothing is left in the cluster.
+    #[must_use]
+    pub fn is_clean(&self) -> bool {
+        self.topics.is_empty() && self.groups.is_empty()
+    }
+}
+
+/// The list, in a directory that no other process uses meanwhile.
+pub(super) struct Created {
+    folder: PathBuf,
+    _lock: File,
+    list: RefCell<Leftovers>,
+}
+
+impl Created {
+    fn open(folder: &Path) -> Result<Created, String> {
+        let named = |error: &dyn std::fmt::Display| format!("{}: {error}", folder.display());
+        let lock = File::open(folder).map_err(|error| named(&error))?;
+        if matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+            return Err(named(&"another `tribunal bench` is using this directory"));
+        }
+        let list = match LIMIT.read_text(&folder.join(FILE)) {
+            Ok(text) => serde_json::from_str(&text)
+                .map_err(|error| named(&format_args!("{FILE} is not valid: {error}")))?,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Leftovers::default(),
+            Err(error) => return Err(named(&format_args!("{FILE}: {error}"))),
+        };
+        Ok(Created { folder: folder.to_owned(), _lock: lock, list: RefCell::new(list) })
+    }
+
+    pub(super) fn begin(folder: &Path, cluster_id: &str, prefix: &str) -> Result<Created, String> {
+        let created = Created::open(folder)?;
+        if !created.left().is_clean() {
+            let folder = folder.display();
+            return Err(format!(
+                "{folder}/{FILE} lists what an earlier run has left. Delete that with `tribunal bench --clean {folder}`, or choose another --out"
+            ));
+        }
+        created.update(|list| {
+            *list = Leftovers {
+                format: 1,
+                cluster_id: cluster_id.to_owned(),
+                prefix: prefix.to_owned(),
+                ..Leftovers::default()
+            }
+        })?;
+        Ok(created)
+    }
+
+    pub(super) fn left(&self) -> Leftovers {
+        self.list.borrow().clone()
+    }
+
+    /// Changes the list, and replaces the file durably.
+    pub(super) fn update(&self, change: impl FnOnce(&mut Leftovers)) -> Result<(), String> {
+        change(&mut self.list.borrow_mut());
+        let write = || {
+            let mut file = tempfile::NamedTempFile::new_in(&self.folder)?;
+            writeln!(file, "{}", serde_json::to_string_pretty(&*self.list.borrow())?)?;
+            file.as_file().sync_all()?;
+            file.persist(self.folder.join(FILE))?;
+            File::open(&self.folder)?.sync_all()
+        };
+        write().map_err(|error: io::Error| format!("{}: {error}", self.folder.join(FILE).display()))
+    }
+
+    /// Creates the topics of a run, and lists them with its groups. A name that exists is an error, and is never listed for long.
+    pub(super) async fn create(&self, admin: &Admin<Real>, workload: &Workload) -> Result<(), String> {
+        let existing = admin.describe_topics(Some(workload.topics.clone())).await.into_result();
+        let existing = existing.map_err(|error| format!("cannot describe topics: {error}"))?;
+        if let Some(name) =
+            existing.into_iter().find(|topic| !topic.error.is_error()).and_then(|topic| topic.name)
+        {
+            return Err(format!("topic {name} exists already"));
+        }
+        for group in workload.groups() {
+            match admin.list_group_offsets(&group).await.into_result() {
+                Ok(offsets) if offsets.is_empty() => {}
+                Ok(_) => return Err(format!("group {group} exists already")),
+                Err(error) if error.is_denial() => {
+                    return Err(format!("cannot use group {group}: {error}. It needs an ACL on the prefix"));
+                }
+                Err(error) => return Err(format!("cannot find the coordinator of group {group}: {error}")),
+            }
+        }
+        self.update(|list| {
+            list.topics.extend(workload.topics.iter().map(|name| (name.to_string(), None)));
+            list.groups.extend(workload.groups());
+        })?;
+        let (outcomes, mut problem) = (admin.create_topics(topics::to_create(workload)).await, None);
+        self.update(|list| {
+            for (name, outcome) in outcomes {
+                problem = problem
+                    .take()
+                    .or(outcome.error().map(|error| format!("cannot create topic {name}: {error}")));
+                match outcome {
+                    Outcome::Ok(topic) => {
+                        _ = list
+                            .topics
+                            .insert(name, (topic.id != TopicId::ZERO).then(|| topic.id.0.to_string()));
+                    }
+                    Outcome::Failed(_) => _ = list.topics.remove(&name),
+                    Outcome::Unknown(_) => {}
+                }
+            }
+        })?;
+        problem.map_or(Ok(()), Err)
+    }
+
+    /// Tries once to delete everything. Returns whether another attempt can help.
+    pub(super) async fn delete(&self, admin: &Admin<Real>) -> bool {
+        let (mut list, mut may_help) = (self.left(), false);
+        let mut note = |what: String, error: ClientError| {
+            may_help |= !error.is_denial() && error != ClientError::Broker(ErrorCode::TopicDeletionDisabled);
+            Some(format!("cannot delete {what}: {error}"))
+        };
+        // By its id, so that a topic that somebody else has created under the same name stays.
+        let topic = |(name, id): (&String, &Option<String>)| match id.as_ref().and_then(|id| id.parse().ok())
+        {
+            Some(id) => TopicRef { name: None, id: TopicId(id) },
+            None => TopicRef { name: Some(TopicName::new(name)), id: TopicId::ZERO },
+        };
+        let topics: Vec<TopicRef> = list.topics.iter().map(topic).collect();
+        match if topics.is_empty() { Ok(Vec::new()) } else { admin.delete_topics(topics).await.into_result() }
+        {
+            Err(error) => list.problem = note("topics".to_owned(), error),
+            Ok(responses) => {
+                for one in responses {
+                    let is_it = |name: &String, id: &Option<String>| match id {
+                        Some(id) => *id == one.id.0.to_string(),
+                        None => one.name.as_ref().is_some_and(|own| own.as_str() == name),
+                    };
+                    match one.error {
+                        ErrorCode::None | ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition => {
+                            list.topics.retain(|name, id| !is_it(name, id));
+                        }
+                        code => list.problem = note("a topic".to_owned(), ClientError::Broker(code)),
+                    }
+                }
+            }
+        }
+        for group in list.groups.clone() {
+            match admin.delete_group(&group).await.into_result() {
+                Ok(()) | Err(ClientError::Broker(ErrorCode::GroupIdNotFound)) => {
+                    _ = list.groups.remove(&group);
+                }
+                Err(error @ ClientError::Broker(_)) => list.problem = note(format!("group {group}"), error),
+                Err(error) => {
+                    list.problem = note(format!("group {group}"), error);
+                    break;
+                }
+            }
+        }
+        // If the file cannot be written, it lists too much, which does no harm.
+        _ = self.update(|own| *own = list);
+        may_help
+    }
+
+    /// Deletes everything, for as long as that can take. `waiting` is told why it goes on.
+    pub(super) async fn delete_all(&self, kafka: &Kafka<Real>, waiting: impl Fn(&str)) {
+        let (admin, clock) = (kafka.admin(), kafka.platform().clock());
+        let attempts = async {
+            while self.delete(&admin).await && !self.left().is_clean() {
+                waiting(&self.left().problem.unwrap_or_default());
+                clock.sleep(Duration::from_secs(1)).await;
+            }
+        };
+        if let Ok(Err(refusal)) = clock.timeout(CLEAN_MAX, kafka.refusal().unless(attempts)).await {
+            self.list.borrow_mut().problem = Some(refusal.to_string());
+        }
+    }
+}
+
+/// Deletes what the `created.json` of a directory lists. Returns what it listed, and what is left.
+///
+/// # Errors
+/// There is no such list, it is in use, or it is of another cluster.
+pub fn clean(folder: &Path, cluster: &Cluster, waiting: impl Fn(&str)) -> Result<[Leftovers; 2], String> {
+    let folder = if folder.ends_with(FILE) {
+        folder.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."))
+    } else {
+        folder
+    };
+    let (created, file) = (Created::open(folder)?, folder.join(FILE));
+    let (before, file) = (created.left(), file.display());
+    let is_own =
+        |name: &String| !before.prefix.is_empty() && name.starts_with(&format!("{}-", before.prefix));
+    if before.format != 1 {
+        return Err(format!(
+            "{file} does not exist, or is of another version: pass the directory that `tribunal bench` printed"
+        ));
+    } else if before.cluster_id != cluster.id {
+        return Err(format!(
+            "{file} is of cluster {}, but --bootstrap leads to cluster {}. Nothing was deleted",
+            before.cluster_id, cluster.id
+        ));
+    } else if let Some(name) = before.topics.keys().chain(&before.groups).find(|name| !is_own(name)) {
+        return Err(format!("{file} lists {name}, which that run cannot have created. Nothing was deleted"));
+    }
+    block_on(async { created.delete_all(&cluster.kafka(), waiting).await });
+    Ok([before, created.left()])
+}

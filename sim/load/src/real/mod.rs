@@ -1,0 +1,12 @@
+//! A measurement of a real cluster: threads, the user's hooks, and the list of what was created there.
+
+mod created;
+mod hooks;
+mod machine;
+mod prepare;
+mod session;
+
+pub use created::{Leftovers, clean};
+pub use hooks::HookFile;
+pub use prepare::{Cluster, Faults, Options, Prepared};
+pub use session::Measured;
