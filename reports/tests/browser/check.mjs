@@ -127,8 +127,8 @@ await open({ ...wide, forcedColors: "active" }, async (page) => {
   check("forced colours reach the lines", stroke !== "");
 });
 
-// The pages of `tribunal try` and `tribunal swarm` have no player.
-if (!/(-try|\/swarm\/report)\.html$/.test(file)) await checkScreen({ open, check, shots, violations });
+// The pages of `tribunal try`, `tribunal bench` and `tribunal swarm` have no player.
+if (!/(-try|-bench|\/swarm\/report)\.html$/.test(file)) await checkScreen({ open, check, shots, violations });
 
 console.log(failures ? `${failures} failed` : "all passed");
 process.exit(failures ? 1 : 0);

@@ -20,6 +20,8 @@ pub const TOPICS_MAX: u64 = 200;
 /// The rate of the standard load, and the first of a search that has no other.
 const STANDARD_RATE: f64 = 1_000.0;
 
+/// Workloads have this rate to mean as fast as possible.
+const UNREACHABLE_RATE: f64 = 1e7;
 const WORKLOAD_KEYS: [&str; 17] = [
     "name",
     "topics",
@@ -57,6 +59,8 @@ pub struct Generated {
     pub text: String,
     /// The rate of all producers together. Their tables can have a lower one, because that of a simulated client is limited.
     pub rate: f64,
+    /// Whether producers send as fast as they can instead.
+    pub is_unlimited: bool,
     /// Whether the highest rate is to be found.
     pub searches: bool,
     /// Absent unless the file has one.
@@ -282,7 +286,9 @@ pub fn open_messaging(
     let is_randomized = keys.get("useRandomizedPayloads", (false, true))? == Some(true);
     let random = keys.get("randomBytesRatio", (0.0, 1.0))?.unwrap_or(0.0_f64).max(0.01);
     let searches = written == 0.0 && overrides.rate.is_none();
-    let rate = overrides.rate.unwrap_or(if searches { 10.0 * STANDARD_RATE } else { written });
+    let is_unlimited = written >= UNREACHABLE_RATE && overrides.rate.is_none();
+    let rate =
+        overrides.rate.unwrap_or(if searches || is_unlimited { 10.0 * STANDARD_RATE } else { written });
     let commits_async = driver.commits_async;
     let (mut style, mut notes) = (Style { is_even: true, commits_async, backlog: None }, Vec::new());
     if ["payloadFile", "randomizedPayloadPoolSize"].iter().any(|key| keys.root.get(key).is_some()) {
@@ -345,5 +351,13 @@ pub fn open_messaging(
     ];
     scenario.extend(tables.map(|(kind, tables)| (kind.to_owned(), tables)));
     let warm_up = (overrides.duration.is_none() && !searches).then(|| minutes(warm_up));
-    Ok(Generated { text: Draft::from(scenario).to_string(), rate, searches, warm_up, style, notes })
+    Ok(Generated {
+        text: Draft::from(scenario).to_string(),
+        rate,
+        is_unlimited,
+        searches,
+        warm_up,
+        style,
+        notes,
+    })
 }

@@ -1,7 +1,8 @@
 //! The search for the highest rate that meets a bound.
 //!
-//! The rate doubles until a step fails, and is then bisected to 5 %. The result must pass a step that is three times as long. If it
-//! does not, the rate goes down by a tenth, at most twice.
+//! The rate doubles until a step fails, and is then bisected to 5 %. The lowest rate that failed must fail again, so that one pause of
+//! a broker does not decide. The result must pass a step that is three times as long. If it does not, the rate goes down by a tenth,
+//! at most twice.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,8 +20,11 @@ pub(crate) const HOLD: u32 = 3;
 const LOWERINGS_MAX: u8 = 2;
 /// If the first rate fails, it is halved down to this share of it.
 const LOWEST: f64 = 1.0 / 256.0;
-/// The share of its scheduled records that a step must get acknowledged.
-const ACKED_MIN: f64 = 0.99;
+/// The records of so many seconds can be in flight at the end of a step, within these shares of its records.
+const IN_FLIGHT: (f64, (f64, f64)) = (0.5, (0.01, 0.1));
+
+/// And so many more, because at a low rate each record is a large share.
+const IN_FLIGHT_RECORDS: u64 = 10;
 
 /// What each step must meet.
 #[derive(Clone, Debug)]
@@ -63,7 +67,7 @@ impl Bound {
     }
 
     /// Why a step has failed, and what the limit was; `None` if it has passed.
-    pub(crate) fn failure(&self, step: &Judgement<'_>) -> Option<(String, Limit)> {
+    pub(crate) fn failure(&self, step: &Judgement<'_>, confirms: bool) -> Option<(String, Limit)> {
         let run = step.run;
         let unsound = step
             .verdicts
@@ -78,10 +82,12 @@ impl Bound {
         }
         let (scheduled, achieved) = (run.total(|it| it.scheduled), run.total(|it| it.achieved.0));
         let failed = run.total(|it| it.counts.failed + it.counts.unknown - it.unanswered);
+        let (seconds, (least, most)) = IN_FLIGHT;
+        let in_flight = (seconds / run.load().length().as_secs_f64()).clamp(least, most);
         let quantities = self.0.quantities();
         let (why, limit) = if failed > 0 {
             (format!("{} failed", format::plural(failed, "send")), Limit::Cluster)
-        } else if (achieved as f64) < scheduled as f64 * ACKED_MIN {
+        } else if ((achieved + IN_FLIGHT_RECORDS) as f64) < scheduled as f64 * (1.0 - in_flight) {
             (format!("only {} acknowledged", format::share(achieved, scheduled)), Limit::Cluster)
         } else if step.has_lag_grown() {
             ("lag grew".to_owned(), Limit::Consumers)
@@ -100,7 +106,12 @@ impl Bound {
             }
             (format::listed(values), Limit::Cluster)
         } else {
-            return None;
+            let thin = quantities
+                .iter()
+                .find(|(quantity, window)| confirms && step.lacks_samples(quantity, *window));
+            return thin.map(|(quantity, _)| {
+                (format!("too few records for {quantity}; raise --duration"), Limit::Stopped)
+            });
         };
         Some(match &step.generator_limit {
             _ if !run.throttled().is_zero() => (format!("{why}; throttled"), Limit::Quota),
@@ -114,20 +125,26 @@ impl Bound {
 pub(crate) struct Search {
     first: f64,
     passed: Option<f64>,
-    /// The lowest rate that failed.
-    pub(crate) failed: Option<(f64, Limit)>,
+    /// The steps that failed, by descending rate.
+    failures: Vec<(f64, Limit)>,
     lowerings: u8,
     pub(crate) confirmed: Option<f64>,
 }
 
 impl Search {
     pub(crate) fn new(first: f64) -> Search {
-        Search { first, passed: None, failed: None, lowerings: 0, confirmed: None }
+        Search { first, passed: None, failures: Vec::new(), lowerings: 0, confirmed: None }
+    }
+
+    /// The lowest rate that failed.
+    pub(crate) fn failed(&self) -> Option<(f64, Limit)> {
+        self.failures.last().copied()
     }
 
     /// The rate, and whether the step is to confirm it; `None` when the search is over.
     pub(crate) fn next(&self) -> Option<(f64, bool)> {
-        match (self.passed, self.failed) {
+        let has_failed_twice = matches!(self.failures[..], [.., (before, _), (last, _)] if before <= last);
+        match (self.passed, self.failed()) {
             _ if self.confirmed.is_some() || self.lowerings > LOWERINGS_MAX => None,
             (_, Some((_, Limit::ByteBudget | Limit::Stopped))) => None,
             (None, None) => Some((self.first, false)),
@@ -138,6 +155,7 @@ impl Search {
             (Some(passed), Some((failed, _))) if self.lowerings == 0 && failed > passed * PRECISION => {
                 Some((passed.midpoint(failed), false))
             }
+            (Some(_), Some((failed, _))) if self.lowerings == 0 && !has_failed_twice => Some((failed, false)),
             (Some(passed), Some(_)) => Some((passed, true)),
         }
     }
@@ -147,9 +165,12 @@ impl Search {
         let Some((rate, confirms)) = self.next() else { return };
         match limit {
             None if confirms => self.confirmed = Some(rate),
-            None => self.passed = Some(rate),
+            None => {
+                self.passed = Some(rate);
+                self.failures.pop_if(|(failed, _)| *failed <= rate);
+            }
             Some(limit) => {
-                self.failed = Some((rate, limit));
+                self.failures.push((rate, limit));
                 if confirms {
                     (self.passed, self.lowerings) = (Some(rate * 0.9), self.lowerings + 1);
                 }
@@ -188,5 +209,17 @@ mod tests {
             search(1_000.0, |rate, confirms| rate <= if confirms { most } else { 4_000.0 }).0.confirmed
         };
         assert_eq!([3_700.0, 3_300.0, 3_200.0].map(held_up_to), [Some(3_600.0), Some(3_240.0), None]);
+    }
+
+    #[test]
+    fn one_step_that_fails_by_chance_does_not_decide() {
+        for unlucky in 0..8 {
+            let (mut search, mut step) = (Search::new(100.0), 0);
+            while let Some((rate, _)) = search.next() {
+                search.take((rate > 1_000.0 || step == unlucky).then_some(Limit::Cluster));
+                step += 1;
+            }
+            assert!(search.confirmed.is_some_and(|rate| (950.0..=1_000.0).contains(&rate)), "step {unlucky}");
+        }
     }
 }

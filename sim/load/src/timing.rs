@@ -14,7 +14,7 @@ use crate::nanos;
 const DIGITS: u8 = 3;
 const RESOLUTION_NS: u64 = 1_024;
 /// So many values wait until they are put into a histogram.
-const WAITING_MAX: usize = 1 << 16;
+const WAITING_MAX: usize = 1 << 15;
 
 /// The latencies of one kind.
 #[derive(Default)]
@@ -22,7 +22,8 @@ pub(crate) struct Timing {
     /// A second can have several.
     histograms: Vec<(u64, Vec<u8>)>,
     second: u64,
-    waiting: Vec<u64>,
+    /// Each value with its count: the records of a batch often have the same.
+    waiting: Vec<(u64, u64)>,
 }
 
 /// An empty histogram that has room for this value, and grows for others.
@@ -46,7 +47,10 @@ impl Timing {
             self.flush();
             self.second = second;
         }
-        self.waiting.push(nanos(latency));
+        match self.waiting.last_mut() {
+            Some((last, times)) if *last == nanos(latency) => *times += 1,
+            _ => self.waiting.push((nanos(latency), 1)),
+        }
     }
 
     /// Adds latencies, each so many times.
@@ -58,9 +62,9 @@ impl Timing {
 
     #[cold]
     fn flush(&mut self) {
-        let Some(largest) = self.waiting.iter().max() else { return };
+        let Some((largest, _)) = self.waiting.iter().max() else { return };
         let mut all = histogram(*largest);
-        self.waiting.drain(..).for_each(|value| all.saturating_record(value));
+        self.waiting.drain(..).for_each(|(value, times)| all.saturating_record_n(value, times));
         self.keep(self.second, &all);
     }
 

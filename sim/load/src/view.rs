@@ -55,7 +55,7 @@ pub(crate) struct View {
     pub(crate) alive: Vec<NodeId>,
     pub(crate) partitions: BTreeMap<Place, Partition>,
     pub(crate) elections: Vec<Election>,
-    /// When a node left the list of brokers or an ISR, or lost a leadership.
+    /// When a node left the list of brokers or an ISR, or a partition was left without it as its leader.
     pub(crate) setbacks: Vec<(Instant, NodeId)>,
     /// The times in which some partition had no leader or an incomplete ISR.
     pub(crate) degraded: Vec<Span>,
@@ -120,16 +120,22 @@ impl View {
         if epoch < known.epoch {
             return;
         }
-        if known.leader != leader && known.leader != NodeId::NONE {
+        // A preferred election and a reassignment are no sign of trouble.
+        let is_out =
+            |id: &NodeId| seen.replicas.contains(id) && (!isr.contains(id) || leader == NodeId::NONE);
+        if is_out(&known.leader) {
             self.setbacks.push((now, known.leader));
         }
         if known.isr() != isr {
-            self.setbacks.extend(known.isr().iter().filter(|id| !isr.contains(id)).map(|id| (now, *id)));
+            self.setbacks
+                .extend(known.isr().iter().filter(|id| !isr.contains(id) && is_out(id)).map(|id| (now, *id)));
             known.isrs.push((now, isr));
         }
         if leader != NodeId::NONE && known.led != (leader, epoch) {
-            let (from, _) = std::mem::replace(&mut known.led, (leader, epoch));
-            self.elections.extend((from != NodeId::NONE).then_some(Election {
+            let (from, before) = std::mem::replace(&mut known.led, (leader, epoch));
+            // A reassignment gives a leader the next epoch. If it was away, that has used one up.
+            let is_new = from != leader || epoch > before + 1;
+            self.elections.extend((is_new && from != NodeId::NONE).then_some(Election {
                 at: now,
                 place,
                 from,

@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 
+use super::Headers;
 use super::delivery::Promise;
 use super::sequences::Number;
 use super::shrinking::Share;
-use super::{Headers, RecordMetadata};
 use crate::client::outcome::{ClientError, Outcome};
 use crate::epoch::LeaderEpoch;
 use crate::id::TopicPartition;
@@ -246,8 +246,7 @@ impl Batch {
     /// Tells every record that it was acknowledged from `base` on.
     pub(super) fn succeed(&mut self, partition: &TopicPartition, base: Option<Offset>) {
         for (place, promise) in (0..).zip(self.promises.drain(..)) {
-            let offset = base.map(|base| base.plus(place));
-            promise.keep(Outcome::Ok(RecordMetadata { partition: partition.clone(), offset }));
+            promise.succeed(partition, base.map(|base| base.plus(place)));
         }
     }
 

@@ -9,10 +9,12 @@ use tokio::sync::oneshot;
 use super::{Headers, Producer, ProducerRecord, RecordMetadata};
 use crate::client::outcome::Outcome;
 use crate::driver::Platform;
-use crate::id::PartitionIndex;
+use crate::id::{PartitionIndex, TopicPartition};
+use crate::offset::Offset;
+use crate::time::Now;
 
-/// The outcome of a record, with the tag that it was sent with.
-pub type Report = (usize, Outcome<RecordMetadata>);
+/// The outcome of a record, with the tag that it was sent with. An acknowledgment has its partition and its offset.
+pub type Report = (usize, Outcome<(PartitionIndex, Option<Offset>)>);
 
 /// The reports that nobody has taken yet.
 #[derive(Default)]
@@ -39,24 +41,47 @@ impl Promise {
             // Whoever dropped the future does not want to know.
             Promise::Future(future) => _ = future.send(outcome),
             Promise::Report(reports, tag) => {
-                reports.queue.borrow_mut().push((tag, outcome));
-                reports.waiting.take().into_iter().for_each(Waker::wake);
+                reports.push((tag, outcome.map(|written| (written.partition.partition, written.offset))));
             }
         }
+    }
+
+    /// The same for a record that was acknowledged. A report needs no copy of the topic's name.
+    pub(super) fn succeed(self, partition: &TopicPartition, offset: Option<Offset>) {
+        match self {
+            Promise::Future(_) => {
+                self.keep(Outcome::Ok(RecordMetadata { partition: partition.clone(), offset }));
+            }
+            Promise::Report(reports, tag) => reports.push((tag, Outcome::Ok((partition.partition, offset)))),
+        }
+    }
+}
+
+impl Reports {
+    fn push(&self, report: Report) {
+        self.queue.borrow_mut().push(report);
+        self.waiting.take().into_iter().for_each(Waker::wake);
     }
 }
 
 #[doc(hidden)]
 impl<P: Platform> Producer<P> {
-    /// Sends a record without allocating a future. [`Producer::poll_reports`] has its outcome. Returns its partition, unless
+    /// Sends a record without allocating a future or reading the clock. [`Producer::poll_reports`] has its outcome. Returns its partition, unless
     /// it has failed or is blocked.
     pub fn send_tagged(
         &self,
         record: ProducerRecord,
         headers: Headers,
         tag: usize,
+        now: Now,
     ) -> Option<PartitionIndex> {
-        self.shared.accept(record, headers, None, None, Promise::Report(self.shared.reports.clone(), tag))
+        self.shared.accept(
+            (record, headers),
+            None,
+            None,
+            Promise::Report(self.shared.reports.clone(), tag),
+            now,
+        )
     }
 
     /// Waits for outcomes of [`Producer::send_tagged`], and adds them to `reports` in the order in which they came.

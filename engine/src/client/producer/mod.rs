@@ -301,7 +301,8 @@ impl<P: Platform> Producer<P> {
         placed: Option<WhenPlaced>,
     ) -> impl Future<Output = Outcome<RecordMetadata>> + use<P> {
         let (promise, outcome) = oneshot::channel();
-        self.shared.accept(record, headers, hash, placed, Promise::Future(promise));
+        let now = self.shared.platform.clock().now();
+        self.shared.accept((record, headers), hash, placed, Promise::Future(promise), now);
         async move { outcome.await.unwrap_or(Outcome::Unknown(ClientError::Closed)) }
     }
 
@@ -348,11 +349,11 @@ impl<P: Platform> Shared<P> {
     /// Takes a record: into a batch if nothing is in its way, and then returns its partition, else in line.
     fn accept(
         &self,
-        record: ProducerRecord,
-        headers: Headers,
+        (record, headers): (ProducerRecord, Headers),
         hash: Option<u32>,
         placed: Option<WhenPlaced>,
         promise: Promise,
+        now: Now,
     ) -> Option<PartitionIndex> {
         let ProducerRecord { topic, partition, key, value, timestamp } = record;
         let record = Content { key, value, headers };
@@ -386,7 +387,6 @@ impl<P: Platform> Shared<P> {
         }
         let number = state.accepted;
         state.accepted += 1;
-        let now = self.platform.clock().now();
         let deadline = now.mono.after(self.config.max_block);
         let given = partition.is_some();
         let blocked =
@@ -416,12 +416,12 @@ impl<P: Platform> Shared<P> {
             Ok(chosen) => chosen,
             Err(obstacle) => return Placed::Blocked(Box::new(blocked), obstacle),
         };
-        let partition = TopicPartition { topic: blocked.topic.clone(), partition: chosen };
         let timestamp = blocked.timestamp.unwrap_or(now.wall);
         let is_spread = self.config.partitioner == Partitioner::Default
             && !blocked.given
             && blocked.hash.is_none()
             && self.key(&blocked).is_none();
+        let partition = TopicPartition { topic: blocked.topic, partition: chosen };
         let (record, number) = (&blocked.record, blocked.number);
         match state.accumulator.append(&partition, record, number, (now.mono, timestamp), blocked.promise) {
             Ok(appended) => {
@@ -435,7 +435,7 @@ impl<P: Platform> Shared<P> {
                 Placed::Done { partition: chosen, wake: appended.is_new || is_full }
             }
             Err(promise) => {
-                let blocked = Blocked { partition: Some(chosen), promise, ..blocked };
+                let blocked = Blocked { topic: partition.topic, partition: Some(chosen), promise, ..blocked };
                 Placed::Blocked(Box::new(blocked), Obstacle::Memory)
             }
         }
@@ -457,24 +457,23 @@ impl<P: Platform> Shared<P> {
         if let (None, Some(hash)) = (blocked.partition, blocked.hash) {
             return Ok(partition_for_hash(hash, count));
         }
-        let available = metadata.available(topic);
+        let available = || metadata.available(topic);
         match (blocked.partition, self.config.partitioner, self.key(blocked)) {
             (Some(partition), _, _) => {
                 let exists = usize::try_from(partition.0).is_ok_and(|index| index < count);
                 if exists { Ok(partition) } else { Err(Obstacle::Metadata) }
             }
-            (None, Partitioner::RoundRobin, _) => Ok(state.round_robin.next(topic, available, count)),
+            (None, Partitioner::RoundRobin, _) => Ok(state.round_robin.next(topic, available(), count)),
             (None, Partitioner::Default, Some(key)) => Ok(partition_for_hash(murmur2(key), count)),
             (None, Partitioner::Default, None) => {
-                if let Some(partition) = state.sticky.current(topic, count) {
-                    let partition = TopicPartition { topic: topic.clone(), partition };
-                    // Once all is sent no batch can stay half full, so a slow producer moves on after `batch.size` bytes, too.
-                    let is_sent = state.accumulator.first(&partition).is_none();
-                    state.sticky.took(&partition, 0, self.config.batch_size, is_sent);
-                }
-                if let Some(partition) = state.sticky.current(topic, count) {
+                // Once all is sent no batch can stay half full, so a slow producer moves on after `batch.size` bytes, too.
+                let is_sent = |partition| {
+                    state.accumulator.first(&TopicPartition { topic: topic.clone(), partition }).is_none()
+                };
+                if let Some(partition) = state.sticky.current(topic, count, self.config.batch_size, is_sent) {
                     return Ok(partition);
                 }
+                let available = available();
                 let adapts = self.config.partitioner_adaptive_partitioning_enable;
                 let waiting = if adapts { state.accumulator.waiting(topic, available, count) } else { None };
                 Ok(state.sticky.choose(topic, available, count, waiting.as_deref()))

@@ -58,10 +58,24 @@ impl Sticky {
         Sticky { rng, current: BTreeMap::new() }
     }
 
-    /// The partition of `topic` records stick to now, if there is one among `count`.
-    pub(super) fn current(&self, topic: &TopicName, count: usize) -> Option<PartitionIndex> {
-        let partition = self.current.get(topic)?.partition;
-        usize::try_from(partition.0).is_ok_and(|it| it < count).then_some(partition)
+    /// The partition of `topic` records stick to now, if there is one among `count`. There is none once `batch.size` bytes have gone
+    /// there and all are sent.
+    pub(super) fn current(
+        &mut self,
+        topic: &TopicName,
+        count: usize,
+        batch_size: usize,
+        is_sent: impl FnOnce(PartitionIndex) -> bool,
+    ) -> Option<PartitionIndex> {
+        let Current { partition, bytes } = *self.current.get(topic)?;
+        if !usize::try_from(partition.0).is_ok_and(|it| it < count) {
+            return None;
+        }
+        if bytes >= batch_size && is_sent(partition) || bytes >= batch_size.saturating_mul(2) {
+            self.current.remove(topic);
+            return None;
+        }
+        Some(partition)
     }
 
     /// Moves on to a partition, maybe the same again: any of those `available`, of all `count` if none is. With how many
@@ -170,17 +184,17 @@ mod tests {
         let partition = TopicPartition::new("orders", 2);
         let mut sticky = Sticky::new(Rng::from_seed(1));
         let available = [partition.partition];
-        let stays = |sticky: &Sticky| sticky.current(&partition.topic, 3).is_some();
+        let stays = |sticky: &mut Sticky| sticky.current(&partition.topic, 3, 100, |_| false).is_some();
         sticky.choose(&partition.topic, &available, 3, None);
         sticky.took(&partition, 90, 100, false);
-        assert!(stays(&sticky));
+        assert!(stays(&mut sticky));
         sticky.took(&partition, 20, 100, false);
-        assert!(stays(&sticky), "a batch is half full");
+        assert!(stays(&mut sticky), "a batch is half full");
         sticky.took(&partition, 1, 100, true);
-        assert!(!stays(&sticky));
+        assert!(!stays(&mut sticky));
         sticky.choose(&partition.topic, &available, 3, None);
         sticky.took(&partition, 200, 100, false);
-        assert!(!stays(&sticky));
+        assert!(!stays(&mut sticky));
     }
 
     #[test]

@@ -29,6 +29,9 @@ const CLOSE: Duration = Duration::from_secs(5);
 /// With `commit = "auto-async"`, so many polls can wait for the task that processes them.
 const QUEUE_POLLS: usize = 1_000;
 
+/// With more commits under way, the next is left out. Otherwise a slow coordinator would leave a queue that outlasts the member.
+const OPEN_COMMITS_MAX: u32 = 5;
+
 /// A record that was received.
 #[derive(Clone, Copy)]
 struct Received {
@@ -45,6 +48,8 @@ struct Member<'a, P: Platform> {
     own: &'a ConsumerPlan,
     consumer: Consumer<Pausable<P>>,
     timing: Rc<RefCell<Timing>>,
+    /// The commits that it does not wait for, and that have not ended.
+    open_commits: Cell<u32>,
     has_joined: Cell<bool>,
     has_finished: Cell<bool>,
 }
@@ -80,6 +85,7 @@ pub(super) async fn live<P: Platform>(
         own,
         consumer: consumer.handle(),
         timing: process.timing(Series::EndToEnd(table)),
+        open_commits: Cell::new(0),
         has_joined: Cell::new(own.group.is_none()),
         has_finished: Cell::new(false),
     };
@@ -192,10 +198,10 @@ impl<P: Platform> Member<'_, P> {
                     board.fail(|| format!("consumer {name} cannot join its group: {error}"));
                 }
                 ConsumerEvent::GroupFailed { error } => reading.error = Some(error.to_string()),
+                ConsumerEvent::Committed { .. } => self.open_commits.update(|open| open.saturating_sub(1)),
                 ConsumerEvent::Truncated { .. }
                 | ConsumerEvent::FetchFailed { .. }
-                | ConsumerEvent::Revoked { .. }
-                | ConsumerEvent::Committed { .. } => {}
+                | ConsumerEvent::Revoked { .. } => {}
             }
         }
         has_events
@@ -257,10 +263,11 @@ impl<P: Platform> Member<'_, P> {
 
     /// A commit that fails leads to records that are processed again, and those are counted.
     async fn commit(&self) {
-        if self.process.board.workload.style.commits_async {
-            self.consumer.commit_async(None);
-        } else {
+        if !self.process.board.workload.style.commits_async {
             self.consumer.commit_sync(None).await;
+        } else if self.open_commits.get() < OPEN_COMMITS_MAX {
+            self.open_commits.update(|open| open + 1);
+            self.consumer.commit_async(None);
         }
     }
 }

@@ -10,9 +10,9 @@ use std::task::{Context, Poll, Waker};
 
 use bytes::BytesMut;
 use tribunal_engine::client::producer::Report;
-use tribunal_engine::client::{Headers, Outcome, Producer, ProducerRecord, RecordMetadata, Setbacks};
+use tribunal_engine::client::{Headers, Outcome, Producer, ProducerRecord, Setbacks};
 use tribunal_engine::config::{ProducerConfig, librdkafka};
-use tribunal_engine::driver::{Platform, Spawner as _};
+use tribunal_engine::driver::{Clock as _, Platform, Spawner as _};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
@@ -185,7 +185,7 @@ impl<P: Platform> Sending<'_, P> {
             (&self.process.board, &mut *self.sends.borrow_mut(), &mut *self.delay.borrow_mut());
         let (second, status) = (second_of(self.schedule.origin, now), &board.status[self.process.index]);
         sends.note_time(now);
-        let mut burst = 0;
+        let (mut burst, clocks) = (0, self.process.platform.clock().now());
         while burst < BURST_BYTES
             && pacer.next <= now
             && pacer.next < self.schedule.end
@@ -223,7 +223,8 @@ impl<P: Platform> Sending<'_, P> {
                 value: Some(value),
                 timestamp: None,
             };
-            let partition = self.producer.send_tagged(record, self.headers.clone(), tag).map(|index| index.0);
+            let partition =
+                self.producer.send_tagged(record, self.headers.clone(), tag, clocks).map(|index| index.0);
             let pending = Some(Pending { sequence, scheduled, sent: now, bytes, partition });
             match self.pending.get_mut(tag) {
                 Some(place) => *place = pending,
@@ -260,8 +261,8 @@ impl<P: Platform> Sending<'_, P> {
             };
             self.free.push(tag);
             let (kind, error) = match outcome {
-                Outcome::Ok(RecordMetadata { partition, offset }) => {
-                    let acks = sends.acks.entry(partition.partition.0).or_default();
+                Outcome::Ok((partition, offset)) => {
+                    let acks = sends.acks.entry(partition.0).or_default();
                     acks.push(RecordId { producer, sequence }, offset.map(|offset| offset.0));
                     // The time before the start, and in a pause of this client, is not the cluster's.
                     acks.end_wait(sent.after(self.linger).max(start).max(self.process.resumed.get()), now);

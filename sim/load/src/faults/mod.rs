@@ -4,13 +4,15 @@ mod check;
 mod operate;
 mod target;
 mod trigger;
+mod witness;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
+use std::pin::pin;
 
 pub(crate) use check::needs;
 use futures_util::StreamExt as _;
-use futures_util::future::{LocalBoxFuture, join_all};
+use futures_util::future::{Either, LocalBoxFuture, join_all, select};
 use futures_util::stream::FuturesUnordered;
 use target::Victim;
 use tribunal_engine::driver::{Clock as _, Platform};
@@ -21,6 +23,8 @@ use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::{FaultPlan, Injection, Moment};
 use tribunal_scenario::timer::Timer;
 use tribunal_sim::judge::measure::Span;
+use witness::Witness;
+pub(crate) use witness::silences;
 
 use crate::board::Schedule;
 use crate::client::Command;
@@ -64,6 +68,8 @@ pub(crate) struct Firing {
     /// When it was active on each of its targets: until its end was begun.
     pub(crate) turns: Vec<Span>,
     pub(crate) nodes: Vec<NodeId>,
+    /// Those of them that stopped responding.
+    pub(crate) silent: Vec<NodeId>,
     pub(crate) clients: Vec<usize>,
     /// Why it was not injected, or not ended.
     pub(crate) failure: Option<String>,
@@ -151,6 +157,7 @@ impl<P: Platform> Injector<'_, P> {
             span: Span { start, end: start },
             turns: Vec::new(),
             nodes: Vec::new(),
+            silent: Vec::new(),
             clients: Vec::new(),
             failure: None,
         };
@@ -160,13 +167,31 @@ impl<P: Platform> Injector<'_, P> {
         }
         let duration = duration.or(own.action.ends_by_itself().then_some(Duration::ZERO));
         let strike = async |(victim, at): (Victim, Instant)| {
-            let is_in_time = self.director.during_load_until(Some(at)).await;
-            let turn = async { (victim, self.strike(&plan.name, own, victim, duration).await) };
-            if is_in_time { Some(turn.await) } else { None }
+            if !self.director.during_load_until(Some(at)).await {
+                return None;
+            }
+            // No other fault takes it while the witness connects.
+            self.absent.borrow_mut().insert(victim);
+            let witness = match victim {
+                Victim::Node(id) if silences(&own.action) => Witness::of(self.director, id).await,
+                _ => None,
+            };
+            let turn = pin!(self.strike(&plan.name, own, victim, duration));
+            let Some(witness) = witness else { return Some((victim, turn.await, false)) };
+            let turn = match select(turn, pin!(witness.watch())).await {
+                Either::Left((turn, _)) => turn,
+                Either::Right((never, _)) => match never {},
+            };
+            let was_silent = turn.as_ref().is_ok_and(|turn| witness.saw_it_stop(turn.length()));
+            Some((victim, turn, was_silent))
         };
-        for (victim, turn) in join_all(turns.into_iter().map(strike)).await.into_iter().flatten() {
+        for (victim, turn, was_silent) in join_all(turns.into_iter().map(strike)).await.into_iter().flatten()
+        {
             match victim {
-                Victim::Node(id) => firing.nodes.push(id),
+                Victim::Node(id) => {
+                    firing.nodes.push(id);
+                    firing.silent.extend(was_silent.then_some(id));
+                }
                 Victim::Client(client) => firing.clients.push(client),
             }
             match turn {
@@ -188,7 +213,6 @@ impl<P: Platform> Injector<'_, P> {
         duration: Option<Duration>,
     ) -> Result<Span, String> {
         let (director, action, start) = (self.director, &injection.action, self.director.now());
-        self.absent.borrow_mut().insert(victim);
         let (begun, must_end) = match victim {
             Victim::Node(id) => self.hook(fault, action, Edge::Begin, id).await,
             Victim::Client(client) => {

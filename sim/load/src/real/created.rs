@@ -205,10 +205,11 @@ impl Created {
         may_help
     }
 
-    /// Deletes everything, for as long as that can take. `waiting` is told why it goes on.
+    /// Deletes everything, for as long as that can take. `waiting` is told that it begins, and why it goes on.
     pub(super) async fn delete_all(&self, kafka: &Kafka<Real>, waiting: impl Fn(&str)) {
         let (admin, clock) = (kafka.admin(), kafka.platform().clock());
         let attempts = async {
+            waiting("");
             while self.delete(&admin).await && !self.left().is_clean() {
                 waiting(&self.left().problem.unwrap_or_default());
                 clock.sleep(Duration::from_secs(1)).await;

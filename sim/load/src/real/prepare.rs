@@ -398,7 +398,7 @@ impl Prepared {
             (Some(bound), _) => (
                 format!("from {rate}, rising until {bound} fails; {clients}"),
                 format!(
-                    "about ten steps of {}, and one of {}, each after a warm-up of {warm_up}",
+                    "about twelve steps of {}, and one of {}, each after a warm-up of {warm_up}",
                     show(duration),
                     show(duration * HOLD)
                 ),

@@ -245,7 +245,7 @@ impl Session<'_> {
                 format!("{} step {} at {}", plan.label, steps.len() + 1, format::rate(requested_per_second));
             let run = self.run(step, seed, STEP_GRACE, name.trim_start()).await?;
             let judgement = Judgement::of(&run);
-            let failure = bound.failure(&judgement);
+            let failure = bound.failure(&judgement, confirms);
             let is_cut_short = matches!(failure, Some((_, Limit::ByteBudget)));
             search.take(failure.as_ref().map(|(_, limit)| *limit));
             steps.push(RateStep {
@@ -264,8 +264,8 @@ impl Session<'_> {
             bound: bound.to_string(),
             steps,
             highest_per_second: search.confirmed.map(|rate| rate.round() as u64),
-            failed_per_second: search.failed.map(|(rate, _)| rate.round() as u64),
-            limit: search.failed.map_or(Limit::Stopped, |(_, limit)| limit),
+            failed_per_second: search.failed().map(|(rate, _)| rate.round() as u64),
+            limit: search.failed().map_or(Limit::Stopped, |(_, limit)| limit),
         });
         last.ok_or_else(|| "the search made no step".to_owned())
     }

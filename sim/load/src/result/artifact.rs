@@ -131,6 +131,9 @@ fn settings(artifact: &mut RunArtifact, topics: &BTreeMap<(String, String), Vec<
 
 /// A measurement that cannot tell must not end with exit code 0.
 fn is_decided(artifact: &RunArtifact) -> Option<artifact::Expectation> {
+    if artifact.expectations.iter().any(|one| one.status == ExpectationStatus::Inconclusive) {
+        return None;
+    }
     let verdicts = artifact.variants.iter().flat_map(|variant| &variant.verdicts);
     let mut undecided =
         verdicts.filter(|verdict| verdict.outcome == Outcome::NotTested && verdict.undecided > 0);

@@ -53,9 +53,7 @@ impl Judgement<'_> {
             quantity.metric().is_some() || matches!(quantity, Quantity::Rto(_) | Quantity::Unavailable(_));
         let is_of_speed =
             is_of_time || matches!(quantity, Quantity::RecordsPerSecond | Quantity::BytesPerSecond);
-        if let Quantity::Percentile(hundredths, metric) = quantity
-            && !has_enough(self.latency(*metric, window)?.samples(), *hundredths)
-        {
+        if self.lacks_samples(quantity, window) {
             return Some(format!("fewer than {SAMPLES_ABOVE_MIN} samples were above `{quantity}`"));
         }
         match holds? {
@@ -65,13 +63,17 @@ impl Judgement<'_> {
             true if is_of_time && run.total(|it| it.unanswered + it.unsent) > 0 => {
                 Some("some records were never acknowledged".to_owned())
             }
-            true if quantity.metric() == Some(Metric::EndToEnd)
-                && self.findings.waiting.iter().any(|records| *records > 0) =>
-            {
+            true if quantity.metric() == Some(Metric::EndToEnd) && self.findings.has_unprocessed() => {
                 Some("some records were never processed".to_owned())
             }
             _ => None,
         }
+    }
+
+    /// Whether it is a percentile with too few samples above it.
+    pub(crate) fn lacks_samples(&self, quantity: &Quantity, window: Option<&Window>) -> bool {
+        let Quantity::Percentile(hundredths, metric) = quantity else { return false };
+        self.latency(*metric, window).is_some_and(|all| !has_enough(all.samples(), *hundredths))
     }
 
     /// Why a bound on a quantity may have failed because of the generator.

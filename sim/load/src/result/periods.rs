@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_results::format;
 use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::FaultPlan;
 use tribunal_sim::judge::measure::{STOP_MIN, Span};
 
 use super::{Judgement, is_produce};
 use crate::client::OUTAGE_MIN;
-use crate::faults::Firing;
+use crate::faults::{Firing, silences};
 use crate::run::Run;
 use crate::workload::Place;
 
@@ -52,41 +54,50 @@ pub(super) fn of<'a>(run: &'a Run, outages: &BTreeMap<Place, Vec<Span>>) -> Vec<
         let end =
             slowest.iter().rfind(has_backlog).map_or(recovered, |(second, _)| second.end.max(recovered));
         let felt = Span { start: firing.span.start, end };
-        let has_effect = firing.nodes.is_empty()
-            || has_effect(run, firing, action, felt, outages().map(Span::length).max());
         let unseen = || {
-            (!has_effect)
-                .then(|| "its hook ran, but neither clients nor Metadata showed any effect".to_owned())
+            let untouched = untouched(run, firing, action, felt, outages().map(Span::length).max());
+            let nodes = format::listed(untouched.iter().map(|id| format!("node {id}")));
+            (!untouched.is_empty()).then(|| format!("its hook ran, but clients saw no effect on {nodes}"))
         };
         Period { firing, plan, action, felt, no_effect: firing.failure.clone().or_else(unseen) }
     };
     run.injected.firings.iter().map(period).collect()
 }
 
-/// Whether anything shows that a hook did to its brokers what it should.
-fn has_effect(run: &Run, firing: &Firing, action: &Action, felt: Span, outage: Option<Duration>) -> bool {
+/// The nodes of which nothing shows that a hook did to them what it should.
+fn untouched(
+    run: &Run,
+    firing: &Firing,
+    action: &Action,
+    felt: Span,
+    outage: Option<Duration>,
+) -> Vec<NodeId> {
     let is_in_time = |at: &Instant| (felt.start..=felt.end.after(STOP_MIN)).contains(at);
     let hit: BTreeSet<_> =
         run.view.setbacks.iter().filter(|(at, _)| is_in_time(at)).map(|(_, node)| node).collect();
+    let is_broker = |node: &NodeId| run.view.brokers.contains_key(node);
+    let is_struck = |node: &NodeId| hit.contains(node) || firing.silent.contains(node);
+    let all_but =
+        |shows: &dyn Fn(&NodeId) -> bool| firing.nodes.iter().copied().filter(|node| !shows(node)).collect();
+    let is_any_struck = firing.nodes.iter().any(is_struck);
     if *action == Action::Add {
-        return firing.nodes.iter().all(|node| run.view.brokers.contains_key(node));
-    }
-    if firing.nodes.iter().any(|node| hit.contains(node)) {
-        return true;
-    }
-    let has_setbacks =
-        run.sends.iter().any(|sends| sends.retries.iter().chain(&sends.disconnects).any(is_in_time));
-    // A process that ends closes its connections. If Metadata shows that of another broker, the hook hit the wrong one.
-    if matches!(action, Action::Crash | Action::Restart | Action::LoseFiles(_)) {
-        return has_setbacks && hit.is_empty();
+        return all_but(&is_broker);
+    } else if silences(action) {
+        // Of controllers, only the active one shows.
+        return all_but(&|node| is_struck(node) || is_any_struck && !is_broker(node));
     }
     let active = firing.turns.iter().map(Span::length).min().unwrap_or_default();
-    let [during, outside] = [true, false].map(|is_meant| {
-        run.latency_in(is_produce, |second| second.overlaps(&firing.span) == is_meant).percentile(5_000)
-    });
-    let has_slowed =
-        action.only_slows() && during.zip(outside).is_some_and(|(during, outside)| during > outside * 3 / 2);
-    has_setbacks || has_slowed || outage >= Some(STOP_MIN.min(active / 2))
+    let has_slowed = || {
+        let [during, outside] = [true, false].map(|is_meant| {
+            run.latency_in(is_produce, |second| second.overlaps(&firing.span) == is_meant).percentile(5_000)
+        });
+        action.only_slows() && during.zip(outside).is_some_and(|(during, outside)| during > outside * 3 / 2)
+    };
+    // A fault of a network or a disk has its effect on whoever depends on these nodes.
+    let has_lost_connections = run.sends.iter().flat_map(|sends| &sends.disconnects).any(is_in_time);
+    all_but(&|_| {
+        is_any_struck || has_lost_connections || outage >= Some(STOP_MIN.min(active / 2)) || has_slowed()
+    })
 }
 
 /// Why a run tested less than its scenario asks for: a fault fired, and never had an effect.

@@ -9,7 +9,6 @@ use tribunal_engine::time::Duration;
 
 use super::{Director, TICK};
 use crate::client::Command;
-use crate::faults::Injected;
 use crate::final_read::{FinalLog, Probes, Reader, probe};
 use crate::workload::{Place, Role};
 
@@ -52,15 +51,14 @@ impl<P: Platform> Director<'_, P> {
     }
 
     /// Waits for the producers and for the cluster, writes the probes, and waits until consumers have reached them.
-    pub(super) async fn drain(&self, injected: &Injected) -> Probes {
+    pub(super) async fn drain(&self) -> Probes {
         let (board, settle) = (&self.board, self.setup.workload.settle());
         self.end(is_producer, settle + self.setup.grace).await;
         // A broker that returns can still take records with it, and the next run needs it.
-        if injected.firings.iter().any(|firing| !firing.nodes.is_empty()) {
-            self.refresh().await;
-            self.wait(settle, || self.view.borrow().is_complete()).await;
-        }
         self.refresh().await;
+        self.phase.set("waiting for replicas");
+        self.wait(settle, || self.view.borrow().is_complete()).await;
+        self.phase.set("draining");
         let probes = self.probe().await;
         let has_caught_up = |table: usize| {
             let has_members = board
@@ -68,7 +66,10 @@ impl<P: Platform> Director<'_, P> {
                 .any(|(_, it)| it.is_running.load(Relaxed));
             let reading = board.reading(table);
             let is_reached = |place| match probes.get(&place) {
-                Some(Ok(probe)) => reading.partitions.get(&place).is_some_and(|read| read.probed_to > *probe),
+                // Consumers can take minutes to find a partition that was added, and an empty one has nothing for them.
+                Some(Ok(probe @ 1..)) => {
+                    reading.partitions.get(&place).is_some_and(|read| read.probed_to > *probe)
+                }
                 _ => true,
             };
             !has_members || reading.error.is_some() || board.places_of(table).all(is_reached)

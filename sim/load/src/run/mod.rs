@@ -216,7 +216,7 @@ impl<P: Platform> Director<'_, P> {
         }
         let (injected, end) = join(faults::inject(self, schedule), self.guard(schedule)).await;
         (schedule.start, schedule.end) = (schedule.start.min(end), end);
-        let probes = self.unless_aborted(self.drain(&injected)).await;
+        let probes = self.unless_aborted(self.drain()).await;
         self.end_clients().await;
         let logs = futures_util::future::try_join_all(threads)
             .await

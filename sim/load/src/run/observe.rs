@@ -136,7 +136,9 @@ impl<P: Platform> Director<'_, P> {
                     board.status.iter().map(|it| it.slowest.swap(0, Relaxed)).max().unwrap_or(0),
                 ),
                 lag: lags.iter().filter_map(|lags| Some(lags.last()?.1)).max().unwrap_or(0),
-                leader_changes: self.view.borrow().elections.len() as u64,
+                leader_changes: schedule.map_or(0, |it| {
+                    self.view.borrow().elections.iter().filter(|one| one.at >= it.origin).count() as u64
+                }),
                 read: self.read.get(),
             });
         }

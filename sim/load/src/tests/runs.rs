@@ -72,8 +72,8 @@ const GROUP: &str = "[consumer.billing]\ntopics = [\"orders\"]\nmembers = 1\n\
 const LEADER_DIES: &str =
     "[fault.dies]\nat = \"2s\"\naction = \"crash\"\ntarget = \"leader(orders/0)\"\nfor = \"5s\"\n";
 
-/// `do_hooks_work` is false for hooks that succeed and do nothing.
-fn play(text: &str, seed: u64, budget: u64, do_hooks_work: bool) -> Run {
+/// `really` gives the node that a hook acts on, if any. Every hook succeeds.
+fn play(text: &str, seed: u64, budget: u64, really: fn(Edge, NodeId) -> Option<NodeId>) -> Run {
     let plan = tribunal_scenario::parse("test.toml", text).unwrap().0.variants.remove(0);
     let recorder = Rc::new(Recorder::new(ClusterView::of(&plan), Vec::new()));
     let mut cluster = Cluster::new(&plan, seed, &["bench".to_owned()], recorder, None);
@@ -107,8 +107,8 @@ fn play(text: &str, seed: u64, budget: u64, do_hooks_work: bool) -> Run {
     let deadline = cluster.now().after(Duration::from_secs(900));
     while result.borrow().is_none() && cluster.now() < deadline {
         cluster.run_while(cluster.now().after(TICK), |_| true);
-        for (action, edge, node) in calls.0.take().into_iter().filter(|_| do_hooks_work) {
-            let host = cluster::Host::Node(node);
+        for (action, edge, node) in calls.0.take() {
+            let Some(host) = really(edge, node).map(cluster::Host::Node) else { continue };
             match (action.as_str(), edge) {
                 ("pause", Edge::Begin) => cluster.pause(&host),
                 ("pause", Edge::End) => cluster.resume(&host),
@@ -121,7 +121,7 @@ fn play(text: &str, seed: u64, budget: u64, do_hooks_work: bool) -> Run {
 }
 
 fn measured(text: &str, seed: u64) -> Run {
-    play(text, seed, u64::MAX, true)
+    play(text, seed, u64::MAX, |_, node| Some(node))
 }
 
 fn verdict(run: &Run, guarantee: Guarantee) -> (Verdict, u64) {
@@ -173,7 +173,14 @@ fn a_broker_that_acknowledges_too_early_breaks_the_guarantee() {
 
 #[test]
 fn a_hook_that_does_nothing_tests_nothing() {
-    let run = play(&scenario("", LEADER_DIES), 1, u64::MAX, false);
+    let moves =
+        "[fault.moves]\nat = \"3s\"\naction = \"reassign\"\npartition = \"orders/0\"\nreplicas = [2, 3]\n";
+    let run = play(
+        &scenario("", &[&LEADER_DIES.replace("leader(orders/0)", "broker 1"), moves].concat()),
+        1,
+        u64::MAX,
+        |_, _| None,
+    );
     assert!(Judgement::of(&run).verdicts.iter().all(|it| matches!(it.verdict, Verdict::NotTested { .. })));
 }
 
@@ -203,8 +210,53 @@ fn a_member_that_crashes_leaves_records_unprocessed_only_if_it_commits_first() {
 
 #[test]
 fn the_budget_stops_the_load_and_what_was_written_is_verified() {
-    let run = play(&scenario("", "value-size = \"928B\"\n"), 1, 3_000_000, true);
+    let run = play(&scenario("", "value-size = \"928B\"\n"), 1, 3_000_000, |_, node| Some(node));
     assert!(run.stopped.as_ref().is_some_and(|why| why.contains("--max-bytes")));
     assert_eq!(run.total(|it| it.counts.acked), 999);
     assert_eq!(verdict(&run, Guarantee::NoAckedRecordLost), (Verdict::Held, 0));
+}
+
+#[test]
+fn a_fault_is_tested_only_if_each_of_its_brokers_stops() {
+    let is_tested = |action: &str, target: &str, really| {
+        let fault =
+            format!("[fault.f]\nat = \"1s\"\naction = \"{action}\"\ntarget = {target}\nfor = \"1500ms\"\n");
+        verdict(&play(&scenario("", &fault), 1, u64::MAX, really), Guarantee::NoAckedRecordLost).0
+            == Verdict::Held
+    };
+    assert!(is_tested("pause", "\"broker 1\"", |_, node| Some(node)));
+    assert!(!is_tested("pause", "\"broker 1\"", |_, _| Some(NodeId(2))));
+    assert!(is_tested("crash", "\"all-brokers\"", |_, node| Some(node)));
+    assert!(!is_tested("crash", "\"all-brokers\"", |_, node| (node == NodeId(1)).then_some(node)));
+}
+
+#[test]
+fn a_cluster_has_not_recovered_while_a_broker_stays_away() {
+    let run =
+        play(&scenario("", LEADER_DIES), 1, u64::MAX, |edge, node| (edge == Edge::Begin).then_some(node));
+    assert_eq!(verdict(&run, Guarantee::NoAckedRecordLost), (Verdict::Held, 0));
+    assert!(
+        matches!(verdict(&run, Guarantee::Recovers).0, Verdict::Undecided { reason } if reason.contains("ISR"))
+    );
+}
+
+#[test]
+fn records_that_expire_while_their_consumer_is_down_leave_its_guarantees_undecided() {
+    let down = "[fault.down]\nat = \"1s\"\naction = \"crash\"\ntarget = \"consumer billing\"\nfor = \"8s\"\n";
+    let text = scenario("", &[GROUP, down].concat())
+        .replace(
+            "= 3000",
+            "= 3000, \"log.retention.check.interval.ms\" = 500, \"log.initial.task.delay.ms\" = 0",
+        )
+        .replace("replicas\" = 2", "replicas\" = 2, \"retention.ms\" = 2000, \"segment.ms\" = 1000");
+    let run = measured(&text, 1);
+    for guarantee in
+        [Guarantee::NoAckedRecordLost, Guarantee::NoSkippedRecords, Guarantee::AtLeastOnceProcessing]
+    {
+        let (verdict, _) = verdict(&run, guarantee);
+        assert!(
+            matches!(&verdict, Verdict::Undecided { reason } if reason.contains("deleted")),
+            "{verdict:?}"
+        );
+    }
 }

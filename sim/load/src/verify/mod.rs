@@ -100,9 +100,17 @@ pub(crate) struct Findings {
     pub(crate) checked: BTreeMap<Guarantee, u64>,
     /// For each consumer table, the stored records that it did not get to.
     pub(crate) waiting: Vec<u64>,
+    /// The acknowledged records that were deleted before some consumer had processed them.
+    pub(crate) deleted_unread: u64,
 }
 
 impl Findings {
+    /// Whether some records have no end-to-end latency.
+    pub(crate) fn has_unprocessed(&self) -> bool {
+        let passed = self.count(|case| matches!(case.kind, Kind::Skipped(_) | Kind::Unprocessed(_)));
+        passed + self.deleted_unread + self.waiting.iter().sum::<u64>() > 0
+    }
+
     pub(crate) fn count(&self, is_meant: impl Fn(&Case) -> bool) -> u64 {
         self.cases.iter().filter(|(case, _)| is_meant(case)).map(|(_, violations)| violations.count).sum()
     }
@@ -207,6 +215,16 @@ impl Verifier<'_> {
                 }
                 let offset = has_offsets.then_some(offset);
                 let kind = if offset.unwrap_or(0) < log.start { Kind::Deleted } else { Kind::Lost };
+                if kind == Kind::Deleted {
+                    let (plan, readings) = (&self.evidence.workload.plan, self.evidence.readings);
+                    let mut readers = plan
+                        .consumers
+                        .iter()
+                        .zip(readings)
+                        .filter(|(own, _)| own.topics.contains(&plan.topics[place.0].name));
+                    self.findings.deleted_unread +=
+                        u64::from(readers.any(|(_, it)| !it.processed.contains(record)));
+                }
                 let since = survivor.map_or(Instant::START, |survivor| self.sent(survivor.min(record)));
                 self.note(Case { since, ..self.case(kind, place, record) }, record, offset);
             }

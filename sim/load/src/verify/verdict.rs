@@ -6,6 +6,7 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 use tribunal_results::{Cause, format};
 use tribunal_scenario::Guarantee;
+use tribunal_scenario::plan::Commit;
 use tribunal_sim::checker::{self, AllowedBy};
 use tribunal_sim::judge::promise::{Verdict, sum_up};
 use tribunal_sim::judge::summary::{EXAMPLES_MAX, Judged};
@@ -49,7 +50,7 @@ const OBSERVED: [(Guarantee, &str, &str); 7] = [
     (
         Guarantee::Recovers,
         "partitions",
-        "After the faults, each partition must accept a write with acks=all, and return it to a new consumer.",
+        "After the faults, each partition must accept a write with acks=all, return it to a new consumer, and have all its replicas in sync.",
     ),
 ];
 
@@ -95,13 +96,10 @@ impl Evidence<'_> {
             Guarantee::Recovers => self.logs.len() as u64,
             _ => findings.checked.get(&guarantee).copied().unwrap_or(0),
         };
+        let checked = checked.saturating_sub(doubt.as_ref().map_or(0, |(count, _)| *count));
         let what = if guarantee == Guarantee::NoAckedRecordLost { "missing" } else { "affected" };
         let doubt = doubt.map(|(count, why)| format!("{why}; {what}: {}", format::plural(count, "record")));
-        let lacks_commits = guarantee == Guarantee::AtLeastOnceProcessing
-            && self.readings.iter().any(|it| it.are_commits_unknown);
-        let doubt = doubt.or_else(|| {
-            lacks_commits.then(|| "the committed offsets of a group could not be read".to_owned())
-        });
+        let doubt = doubt.or_else(|| self.gap(findings, guarantee));
         let mut reasons: Vec<Option<AllowedBy>> = reasons.into_values().map(Some).collect();
         let verdict = match (doubt.or_else(|| self.unread()), untested) {
             _ if !broken.is_empty() => Verdict::Broken,
@@ -137,6 +135,41 @@ impl Evidence<'_> {
                 .collect(),
             luck: self.luck(guarantee),
             follows_from: None,
+        }
+    }
+
+    /// What was not seen, and is needed to say that a guarantee holds.
+    fn gap(&self, findings: &Findings, guarantee: Guarantee) -> Option<String> {
+        match guarantee {
+            Guarantee::NoSkippedRecords | Guarantee::AtLeastOnceProcessing if findings.deleted_unread > 0 => {
+                Some(format!(
+                    "records were deleted before a consumer got to them: {}",
+                    format::count(findings.deleted_unread)
+                ))
+            }
+            Guarantee::AtLeastOnceProcessing => {
+                self.workload.plan.consumers.iter().zip(self.readings).find_map(|(own, reading)| {
+                    let should_commit = own.group.as_ref()?.commit != Commit::Never && reading.done > 0;
+                    if reading.are_commits_unknown {
+                        Some(format!("the committed offsets of group {} could not be read", own.name))
+                    } else {
+                        (should_commit && reading.committed.is_empty())
+                            .then(|| format!("group {} has no committed offset", own.name))
+                    }
+                })
+            }
+            Guarantee::Recovers => {
+                let mut partitions = self.view.partitions.iter();
+                let (place, absent) = partitions.find_map(|(place, seen)| {
+                    Some((place, seen.replicas.iter().find(|id| !seen.isr().contains(id))?))
+                })?;
+                let (partition, settle) =
+                    (self.workload.in_scenario(*place), format::time(self.workload.settle()));
+                Some(format!(
+                    "broker {absent} was not back in the ISR of {partition} {settle} after the load"
+                ))
+            }
+            _ => None,
         }
     }
 

@@ -168,7 +168,9 @@ pub(super) fn prepare(
         set_duration(&mut scenario, duration);
     }
     for plan in &mut scenario.variants {
-        if let Some(Rate(rate)) = arguments.rate.or((!is_written).then_some(Rate(Some(generated.rate)))) {
+        if let Some(Rate(rate)) = arguments.rate.or((!is_written)
+            .then_some(Rate((!generated.is_unlimited || bound.is_some()).then_some(generated.rate))))
+        {
             set_rate(plan, rate);
         }
         if let Some(size) = arguments.record_size {
