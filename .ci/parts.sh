@@ -235,6 +235,19 @@ part_security() {
     engine/security/tests/run.sh "$tribunal" target/release/examples clients served database.Local database.Remote
 }
 
+part_load() {
+    build "$1"
+    if [ "$1" = sample ]; then
+        quietly sim/load/tests/run.sh "$tribunal" sample
+        return
+    fi
+    cargo test --locked -p tribunal-load -- --ignored
+    sim/load/tests/run.sh "$tribunal"
+    sim/load/tests/run.sh "$tribunal" --kafka
+    cp target/ci/load/kafka/verdicts.Hooks.test_safe_*/out/report.html target/ci/load/page-bench.html
+    reports/tests/browser/run.sh target/ci/load/page-bench.html target/ci/load/screenshots
+}
+
 part_try() {
     build "$1"
     if [ "$1" = sample ]; then
