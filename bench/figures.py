@@ -163,6 +163,17 @@ in memory; Tribunal writes them to files. The hardware is the same as above, and
 {noida}
 """
 
+GENERATORS = """\
+## `tribunal bench` beside other load generators
+
+{machine}
+
+Records per processor-second of the client, from `bench/served/generators.py` ([method](README.md#compare-load-generators)). The figure
+of `tribunal bench` includes its timing, final read and verification. Parentheses give the lowest and highest ratio of three rounds.
+
+{table}
+"""
+
 # What the table of `scale` says about a dimension's workload.
 WORKLOADS = {
     "topics": "all topics but one are idle",
@@ -292,8 +303,13 @@ def served():
     return SERVED.format(machine=machine(), kafka=kafka, noida=alone, noida_version=NOIDA)
 
 
+def generators():
+    output("cargo", "build", "--release", "--package", "tribunal")
+    return GENERATORS.format(machine=machine(), table=output("bench/served/generators.py", TRIBUNAL))
+
+
 # In the order of the page: the text of each part, and what measures it.
-PARTS = {"benches": (BENCHES, benches), "campaigns": (CAMPAIGNS, campaigns), "served": (SERVED, served)}
+PARTS = {"benches": (BENCHES, benches), "campaigns": (CAMPAIGNS, campaigns), "served": (SERVED, served), "generators": (GENERATORS, generators)}
 
 
 def written(page):
@@ -325,7 +341,7 @@ def head(parts):
         ("served", "Served writes: 1 KB records, three replicas, `acks=all`", f"{rate} records/s (Apache Kafka: {kafka_rate})"),
         ("served", "Served produce latency at 2 000 records/s, p99", f"{p99} ms (Apache Kafka: {kafka_p99} ms)"),
     ]
-    hardware = {name: re.search(r"^Measured on (.*) with \d+ GiB", part, re.MULTILINE)[1] for name, part in parts.items()}
+    hardware = {name: re.search(r"^Measured on (.*) with \d+ GiB", parts[name], re.MULTILINE)[1] for name, _, _ in five}
     return HEAD.format(five="\n".join(f"| {what} | {result} | {hardware[name]} |" for name, what, result in five))
 
 

@@ -6,6 +6,11 @@
 // fast as possible with prepared requests, to one partition with acks=all. -3 is the same from a crowd of connections, each
 // of which writes one record and waits for the answer. While the records are sent, a second topic of so many partitions is
 // deleted, or gets text that its brokers compress with gzip.
+//
+//     client create|delete BOOTSTRAP TOPIC
+//     client write BOOTSTRAP TOPIC BYTES RECORDS [SETTING VALUE]...
+//
+// These are single steps, for whoever measures the process itself. The topic has one partition and one replica. They print nothing.
 #include <librdkafka/rdkafka.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -101,6 +106,13 @@ static void wait_until_known(const char *bootstrap, const char *name, int partit
 static void delete(rd_kafka_t *client, const char *name, rd_kafka_queue_t *answers) {
     rd_kafka_DeleteTopic_t *topic = rd_kafka_DeleteTopic_new(name);
     rd_kafka_DeleteTopics(client, &topic, 1, NULL, answers);
+}
+
+// Waits for the answer to `delete`.
+static int was_deleted(rd_kafka_queue_t *answers) {
+    size_t results;
+    rd_kafka_event_t *answer = rd_kafka_queue_poll(answers, -1);
+    return !rd_kafka_event_error(answer) && !rd_kafka_topic_result_error(rd_kafka_DeleteTopics_result_topics(answer, &results)[0]);
 }
 
 static void write_to_each(rd_kafka_t *client, rd_kafka_topic_t *topic, int partitions, char *value, int bytes) {
@@ -226,7 +238,38 @@ static double read_prepared(int line, const char *name, int bytes, long records)
 
 static int ascending(const void *a, const void *b) { return (*(double *)a > *(double *)b) - (*(double *)a < *(double *)b); }
 
+static void write_only(int count, char **given) {
+    need(count >= 6 && count % 2 == 0, "client write BOOTSTRAP TOPIC BYTES RECORDS [SETTING VALUE]...");
+    const char *settings[count + 1];
+    memcpy(settings, (const char *[]){"bootstrap.servers", given[2], "log_level", "0", "socket.nagle.disable", "true"}, 6 * sizeof *settings);
+    // With the null pointer that ends the arguments.
+    memcpy(settings + 6, given + 6, (count - 5) * sizeof *settings);
+    rd_kafka_t *client = start(RD_KAFKA_PRODUCER, settings);
+    int bytes = atoi(given[4]);
+    write_flood(client, rd_kafka_topic_new(client, given[3], NULL), 1, calloc(bytes, 1), bytes, atol(given[5]));
+}
+
+static void create_or_delete(const char *step, const char *bootstrap, const char *name) {
+    rd_kafka_t *client = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", bootstrap, "log_level", "0", NULL});
+    if (!strcmp(step, "create")) {
+        create(client, name, 1, 1, NULL, NULL);
+        wait_until_known(bootstrap, name, 1);
+    } else {
+        rd_kafka_queue_t *answers = rd_kafka_queue_new(client);
+        delete(client, name, answers);
+        need(was_deleted(answers), "the topic cannot be deleted");
+    }
+}
+
 int main(int count, char **given) {
+    if (count > 1 && !strcmp(given[1], "write")) {
+        write_only(count, given);
+        return 0;
+    }
+    if (count == 4 && (!strcmp(given[1], "create") || !strcmp(given[1], "delete"))) {
+        create_or_delete(given[1], given[2], given[3]);
+        return 0;
+    }
     need(count == 10 || count == 12, "client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE [deleted|gzip PARTITIONS]");
     int partitions = atoi(given[3]), bytes = atoi(given[7]), rate = atoi(given[9]);
     long records = atol(given[8]);
@@ -279,12 +322,7 @@ int main(int count, char **given) {
         pthread_join(writer, NULL);
         delete(other, second, deleted);
     }
-    if (other) {
-        size_t results;
-        rd_kafka_event_t *answer = rd_kafka_queue_poll(deleted, -1);
-        need(!rd_kafka_event_error(answer) && !rd_kafka_topic_result_error(rd_kafka_DeleteTopics_result_topics(answer, &results)[0]),
-            "the second topic cannot be deleted");
-    }
+    if (other) need(was_deleted(deleted), "the second topic cannot be deleted");
 
     printf("{\"written/s\": %f, \"read/s\": %f", records / writing, records / reading);
     if (rate > PREPARED && rate != FLOOD) {

@@ -15,6 +15,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -123,7 +124,7 @@ def tls_settings():
 
 
 @contextlib.contextmanager
-def cluster(command, count):
+def cluster(command: Callable[[int, Path, int], Sequence[str | Path]], count: int) -> Iterator[tuple[str, list[int]]]:
     """Gives the address of a broker and the ids of the processes. `command` says how a node starts from its file and its port."""
     nodes, ports = range(1, count + 1), free_ports(2 * count)
     voters = ",".join(f"{node}@127.0.0.1:{ports[-node]}" for node in nodes)
@@ -145,7 +146,7 @@ def cluster(command, count):
         yield f"127.0.0.1:{ports[0]}", ids
 
 
-def java():
+def java() -> list[str]:
     jars = subprocess.check_output([HERE / "../../engine/tests/kafka/jars.sh"], text=True).split()[-1]
     # The heap and the collector of Kafka's own start script.
     as_shipped = ["-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"]
@@ -159,7 +160,7 @@ def kafka(_node, file, _port):
 
 
 @contextlib.contextmanager
-def librdkafka():
+def librdkafka() -> Iterator[tuple[Callable[[list[object]], bytes], list[int]]]:
     """Gives a client: a function from the arguments of a measurement to its JSON, and the ids of the processes that stay between them."""
     with tempfile.TemporaryDirectory() as folder:
         client = Path(folder, "client")
@@ -186,11 +187,11 @@ def seconds_of(task):
     return (int(own[11]) + int(own[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def processor_seconds(ids):
+def processor_seconds(ids: list[int]) -> float:
     return sum(seconds_of(Path(f"/proc/{pid}")) for pid in ids)
 
 
-def compiling_seconds(ids):
+def compiling_seconds(ids: list[int]) -> float:
     """The part of it that went into the compilers of a JVM."""
     seconds = 0
     for thread in itertools.chain(*(Path(f"/proc/{pid}/task").iterdir() for pid in ids)):
@@ -276,11 +277,11 @@ def floors(cases, rounds):
     return found
 
 
-def shown(number):
+def shown(number: float) -> str:
     return f"{float(f'{number:.3g}'):,.10g}".replace(",", " ")
 
 
-def compared(ours, theirs):
+def compared(ours: list[float], theirs: list[float]) -> list[str]:
     """The columns for one figure: both medians, their ratio, and the lowest and highest ratio of the clusters that ran in turn."""
     own, other = statistics.median(ours), statistics.median(theirs)
     ratios = [one / another for one, another in zip(ours, theirs)]
