@@ -2,9 +2,9 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::pin::pin;
 use std::rc::Rc;
-use std::time::Duration;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use futures_util::future::{Either, select};
@@ -13,43 +13,89 @@ use tokio::net::TcpStream;
 use tribunal_engine::driver::real::{Socket, TcpNetwork};
 use tribunal_engine::driver::{Interception, Network as _, refuse};
 use tribunal_engine::error::ErrorCode;
-use tribunal_engine::id::NodeId;
+use tribunal_engine::id::{Endpoint, NodeId};
 use tribunal_engine::message::{ApiKey, MetadataBroker, Request, Response};
 use tribunal_engine::wire::{self, RequestHeader};
 use tribunal_security::server::{Acceptor, LOGIN_TIME_MAX};
 
+use crate::clients::printable;
+use crate::held::Hits;
+use crate::logins::{self, Login, Logins};
+use crate::near::Near;
 use crate::requests::ActiveRule;
-use crate::stage::{LOOPBACK, Shared, TICK};
+use crate::stage::{Shared, TICK};
 use crate::witness::Witness;
-use crate::{Party, Treatment, sleep, within};
+use crate::{Mismatch, Party, Treatment, sleep, within};
 
-const READ_BYTES: usize = 64 << 10;
-/// So much is read ahead of the request that is being served.
-const AHEAD_BYTES: usize = 4 << 20;
-/// More than a broker takes in a response without its rack, and too few for a record with an address.
-const ENDPOINT_BYTES: usize = 28;
+/// The first byte of TLS. A request that began with it would be too large.
+const TLS_HANDSHAKE: u8 = 0x16;
 
 /// One set of ports, with one for each broker.
 pub(crate) struct ClientPorts {
     /// `None` for the clients of the stage itself, which get no faults and are not observed.
     pub(crate) client: Option<usize>,
-    /// By the port of the broker itself.
-    pub(crate) ports: BTreeMap<u16, u16>,
+    /// What clients are told, by the port of the broker itself.
+    pub(crate) endpoints: BTreeMap<u16, Endpoint>,
+    /// That of secured brokers, which clients must use.
     pub(crate) tls: Option<Acceptor>,
+    pub(crate) logins: Option<Rc<Logins>>,
 }
 
 impl ClientPorts {
-    /// Every response has an address as the host and then the port, so no other byte of it needs to be understood.
-    fn readdress(&self, bytes: &mut [u8]) {
-        let (host, mut at) = (LOOPBACK.as_bytes(), 0);
-        while let Some(found) = bytes[at..].windows(host.len()).position(|window| window == host) {
-            at += found + host.len();
-            if let Some([0, 0, high, low]) = bytes.get_mut(at..at + 4)
-                && let Some(port) = self.ports.get(&u16::from_be_bytes([*high, *low]))
-            {
-                [*high, *low] = port.to_be_bytes();
-            }
+    /// Replaces the addresses of brokers, and returns whether there were any.
+    fn readdress(&self, response: &mut Response) -> bool {
+        fn of(brokers: &mut [MetadataBroker]) -> impl Iterator<Item = &mut Endpoint> {
+            brokers.iter_mut().map(|broker| &mut broker.endpoint)
         }
+        let named: Vec<&mut Endpoint> = match response {
+            Response::Fetch(fetch) => of(&mut fetch.node_endpoints).collect(),
+            Response::Produce(produced) => of(&mut produced.node_endpoints).collect(),
+            Response::Metadata(metadata) => of(&mut metadata.brokers).collect(),
+            Response::DescribeCluster(cluster) => {
+                of(&mut cluster.brokers).chain(of(&mut cluster.fenced_brokers)).collect()
+            }
+            Response::FindCoordinator(found) => {
+                found.coordinators.iter_mut().filter_map(|one| Some(&mut one.node.as_mut()?.1)).collect()
+            }
+            _ => Vec::new(),
+        };
+        let replace =
+            |endpoint: &mut Endpoint| self.endpoints.get(&endpoint.port).map(|own| endpoint.clone_from(own));
+        named.into_iter().filter_map(replace).count() > 0
+    }
+
+    /// Does the TLS handshake, if there is one.
+    async fn open(
+        &self,
+        shared: &Shared,
+        stream: TcpStream,
+        far: &TcpStream,
+        broker: NodeId,
+    ) -> Option<Socket> {
+        let mut first = [0];
+        if let Either::Left(_) = select(pin!(far.peek(&mut [0])), pin!(stream.peek(&mut first))).await {
+            return None;
+        }
+        let tls = match (&self.tls, &self.logins) {
+            (Some(tls), _) => tls,
+            _ if first != [TLS_HANDSHAKE] => return Some(Socket::Plain(stream)),
+            (_, Some(logins)) => &logins.tls,
+            _ => {
+                shared.mismatch(self.client, Mismatch::Tls);
+                return None;
+            }
+        };
+        let error =
+            match within(LOGIN_TIME_MAX, TcpNetwork::accept_encrypted(Socket::Plain(stream), tls)).await? {
+                Ok((stream, _)) => return Some(stream),
+                Err(error) => error,
+            };
+        // Otherwise the client has gone away, and may have been killed.
+        if error.kind() == ErrorKind::InvalidData {
+            tracing::warn!("broker-{broker}: the TLS handshake of a client has failed: {error}");
+            shared.mismatch(self.client, Mismatch::Distrust(printable(&error.to_string())));
+        }
+        None
     }
 }
 
@@ -66,89 +112,30 @@ fn framed(body: &[u8]) -> BytesMut {
     frame
 }
 
-/// The client's end. It is also read while a request is served, to notice at once that the client is gone.
-struct Near<'s> {
-    shared: &'s Shared,
-    stream: Socket,
-    received: BytesMut,
-    closed: Rc<Cell<Option<Duration>>>,
-}
-
-impl Near<'_> {
-    async fn read(&mut self) {
-        self.received.reserve(READ_BYTES);
-        if !matches!(self.stream.read_buf(&mut self.received).await, Ok(1..)) {
-            self.closed.set(Some(self.shared.now()));
-        }
-    }
-
-    async fn write(&mut self, frame: &[u8]) -> Option<()> {
-        self.stream.write_all(frame).await.and(self.stream.flush().await).ok()
-    }
-
-    async fn during<T>(&mut self, work: impl Future<Output = T>) -> T {
-        let mut work = pin!(work);
-        while self.closed.get().is_none() && self.received.len() < AHEAD_BYTES {
-            if let Either::Left((done, _)) = select(work.as_mut(), pin!(self.read())).await {
-                return done;
-            }
-        }
-        work.await
-    }
-
-    /// Requests that came before the client closed its connection are still served, as by a broker.
-    async fn next_request(&mut self, far: &TcpStream) -> Option<Bytes> {
-        loop {
-            match wire::split_frame(&mut self.received, wire::FRAME_BYTES_MAX).ok()? {
-                Some(frame) => return Some(frame),
-                None if self.closed.get().is_some() => return None,
-                None => {}
-            }
-            if let Either::Left(_) = select(pin!(far.peek(&mut [0])), pin!(self.read())).await {
-                return None;
-            }
-        }
-    }
-}
-
 struct Connection<'s> {
     near: Near<'s>,
     far: TcpStream,
     door: &'s ClientPorts,
     broker: NodeId,
     witness: Option<Witness<'s>>,
+    login: Login<'s>,
+    has_logged_in: &'s Cell<bool>,
 }
 
 pub(crate) async fn serve(shared: &Shared, stream: TcpStream, door: &ClientPorts, broker: NodeId, port: u16) {
+    let opened = shared.now();
     let Some(far) = shared.connect(broker, port).await else { return };
-    let stream = match &door.tls {
-        Some(tls) => match within(LOGIN_TIME_MAX, TcpNetwork::accept_encrypted(Socket::Plain(stream), tls))
-            .await
-        {
-            Some(Ok((stream, _))) => stream,
-            Some(Err(error)) if error.kind() == std::io::ErrorKind::InvalidData => {
-                return tracing::warn!("broker-{broker}: the TLS handshake of a client has failed: {error}");
-            }
-            _ => return,
-        },
-        None => Socket::Plain(stream),
-    };
-    let near = Near { shared, stream, received: BytesMut::new(), closed: Rc::default() };
-    let witness = door.client.map(|client| Witness {
-        shared,
-        client,
-        closed: Rc::clone(&near.closed),
-        positions: BTreeMap::new(),
-    });
     let count = |change: i64| {
         let mut state = shared.state.borrow_mut();
         let open = state.connections.entry(broker).or_default();
         *open = open.saturating_add_signed(change * i64::from(door.client.is_some()));
     };
     count(1);
-    let mut connection = Connection { near, far, door, broker, witness };
-    while connection.serve_request().await.is_some() {}
-    connection.near.closed.update(|closed| closed.or(Some(shared.now())));
+    if let Some(stream) = door.open(shared, stream, &far, broker).await {
+        let (near, has_logged_in) = (Near::new(shared, door.client, stream, opened), &Cell::new(false));
+        let witness = door.client.map(|client| Witness::new(&near, client));
+        Connection { near, far, door, broker, witness, login: Login::Idle, has_logged_in }.serve().await;
+    }
     count(-1);
 }
 
@@ -159,12 +146,39 @@ async fn until_over(active: &ActiveRule) {
 }
 
 impl Connection<'_> {
+    async fn serve(mut self) {
+        let (shared, has_logged_in) = (self.near.shared, self.has_logged_in);
+        let expired =
+            shared.expiries.until(|| has_logged_in.get() && shared.expiries.hits(&(), &Hits::default()));
+        select(pin!(expired), pin!(async { while self.serve_request().await.is_some() {} })).await;
+        self.near.closed.update(|closed| closed.or(Some(shared.now())));
+        // No response comes to the write that was being served, or to those behind it.
+        let Some(witness) = &self.witness else { return };
+        witness.wrote(|_| None);
+        while let Ok(Some((frame, arrived))) = self.near.take_request() {
+            if let Ok((_, Request::Produce(produce))) = wire::decode_request(frame) {
+                witness.writes(&produce, arrived);
+                witness.wrote(|_| None);
+            }
+        }
+    }
+
     /// `None` closes the connection.
     async fn serve_request(&mut self) -> Option<()> {
-        let frame = self.near.next_request(&self.far).await?;
+        let (frame, arrived) = self.near.next_request(&self.far).await?;
+        let decoded = wire::decode_request(frame.clone());
+        if let (Some(witness), Ok((_, Request::Produce(produce)))) = (&self.witness, &decoded) {
+            witness.writes(produce, arrived);
+        }
         self.travel(true).await;
+        if frame.starts_with(&ApiKey::SaslHandshake.code().to_be_bytes()) && self.door.tls.is_none() {
+            let old =
+                || decoded.is_err().then(|| Mismatch::Mechanism("version 0 of SaslHandshake".to_owned()));
+            let mismatch = if self.door.logins.is_some() { old() } else { Some(Mismatch::Sasl) };
+            mismatch.into_iter().for_each(|mismatch| self.near.shared.mismatch(self.door.client, mismatch));
+        }
         // The broker decides what becomes of a request that cannot be decoded.
-        let Ok((header, request)) = wire::decode_request(frame.clone()) else {
+        let Ok((header, request)) = decoded else {
             let response = self.ask(&frame).await?;
             return self.respond(&framed(&response)).await;
         };
@@ -174,7 +188,9 @@ impl Connection<'_> {
         let response = match interception {
             Some(Interception::Respond(response)) => *response?,
             _ if matches!(&request, Request::Produce(produce) if produce.acks == 0) => {
-                return self.far.write_all(&framed(&frame)).await.ok();
+                self.far.write_all(&framed(&frame)).await.ok()?;
+                self.witness.iter().for_each(|witness| witness.wrote(|_| Some(ErrorCode::None)));
+                return Some(());
             }
             interception => {
                 body = self.ask(&frame).await?;
@@ -200,39 +216,43 @@ impl Connection<'_> {
         if self.near.closed.get().is_none() || header.key != ApiKey::Fetch {
             self.witness.iter().for_each(|witness| witness.response(&request, &response));
         }
-        let frame = self.encoded(&header, &response, &body);
+        let login = logins::outcome(&response).filter(|_| self.door.client.is_some());
+        if login == Some(true) {
+            self.has_logged_in.set(true);
+            self.near.shared.observe(self.door.client, |own| own.has_logged_in = true);
+        }
+        let frame = self.encoded(&header, response, &body);
         // A client that is gone may have sent more.
         _ = self.near.write(&frame).await;
-        Some(())
+        (login != Some(false)).then_some(())
     }
 
     /// `body` is the response as the broker has encoded it, unless it is empty.
-    fn encoded(&self, header: &RequestHeader, response: &Response, body: &[u8]) -> BytesMut {
-        let mut frame = framed(body);
-        if body.is_empty() {
-            frame.clear();
-            wire::encode_response(header.key, header.version, header.correlation, response, &mut frame);
+    fn encoded(&self, header: &RequestHeader, mut response: Response, body: &[u8]) -> BytesMut {
+        if !self.door.readdress(&mut response) && !body.is_empty() {
+            return framed(body);
         }
-        let tail = match response {
-            // Its addresses come last, and its records must not change.
-            Response::Fetch(fetch) => {
-                let size =
-                    |broker: &MetadataBroker| ENDPOINT_BYTES + broker.rack.as_ref().map_or(0, String::len);
-                fetch.node_endpoints.iter().map(size).sum()
-            }
-            Response::Metadata(_)
-            | Response::FindCoordinator(_)
-            | Response::DescribeCluster(_)
-            | Response::Produce(_) => frame.len(),
-            _ => 0,
-        };
-        let from = frame.len().saturating_sub(tail);
-        self.door.readdress(&mut frame[from..]);
+        let mut frame = BytesMut::new();
+        wire::encode_response(header.key, header.version, header.correlation, &response, &mut frame);
         frame
+    }
+
+    /// The response to a request of a login, unless the broker gives it.
+    fn log_in(&mut self, request: &Request) -> Option<Response> {
+        let (shared, client) = (self.near.shared, self.door.client?);
+        if matches!(request, Request::SaslAuthenticate(_)) && shared.expiries.hits(&(), &Hits::default()) {
+            return Some(logins::refusal("the credentials have expired"));
+        }
+        let (response, mismatch) = self.door.logins.as_ref()?.respond(&mut self.login, request)?;
+        mismatch.into_iter().for_each(|mismatch| shared.mismatch(Some(client), mismatch));
+        Some(response)
     }
 
     /// Waits out a delay. Returns what takes the place of the normal handling, and the fault that drops the response.
     async fn intercept(&mut self, request: &Request) -> (Option<Interception>, Option<Rc<ActiveRule>>) {
+        if let Some(response) = self.log_in(request) {
+            return (Some(Interception::Respond(Some(Box::new(response)))), None);
+        }
         let (shared, Some(witness)) = (self.near.shared, &self.witness) else { return (None, None) };
         if let Request::Heartbeat(beat) = request
             && shared.must_rejoin.borrow_mut().remove(&beat.member_id)
@@ -254,6 +274,9 @@ impl Connection<'_> {
                     .find(|(_, name)| Some(*name) == topic.as_ref())
                     .map(|(id, _)| *id);
                 let error = errors.iter().find(|(key, _)| *key == request.key());
+                if matches!(request, Request::Produce(produce) if produce.acks == 0) {
+                    error.iter().for_each(|(_, error)| witness.wrote(|_| Some(*error)));
+                }
                 (error.map(|(_, error)| refuse(request, *error, topic.map(|name| (name, id)))), None)
             }
             Treatment::Delay(by) => {
@@ -284,19 +307,5 @@ impl Connection<'_> {
     async fn respond(&mut self, frame: &[u8]) -> Option<()> {
         self.travel(false).await;
         self.near.write(frame).await
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_ports_of_brokers_are_replaced() {
-        let address = |port: u32| [LOOPBACK.as_bytes(), &port.to_be_bytes()].concat();
-        let mut bytes = [address(40_001), address(40_002), address(7), LOOPBACK.into()].concat();
-        ClientPorts { client: None, tls: None, ports: BTreeMap::from([(40_001, 9092), (40_002, 40_001)]) }
-            .readdress(&mut bytes);
-        assert_eq!(bytes, [address(9092), address(40_001), address(7), LOOPBACK.into()].concat());
     }
 }

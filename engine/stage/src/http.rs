@@ -1,9 +1,8 @@
-//! The HTTP server of the control port. It listens on loopback, and refuses what a web page could send.
+//! The HTTP server of the control port and the schema registry. It refuses what a web page could send.
 
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
-use std::net::Ipv4Addr;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::time::Duration;
@@ -21,7 +20,7 @@ use tokio::sync::Semaphore;
 use tribunal_engine::driver::watch;
 
 use crate::stage::TICK;
-use crate::{sleep, spawn, within};
+use crate::{Address, sleep, spawn, within};
 
 /// The largest body of a request.
 pub const BODY_BYTES_MAX: usize = 1 << 20;
@@ -70,12 +69,17 @@ pub fn problem(status: u16, text: &str) -> Reply {
     (status, json!({ "error": text }))
 }
 
-/// Serves a port of 127.0.0.1 on this thread, and returns its number. 0 takes a free one.
+/// Serves a port on this thread, and returns its number. 0 takes a free one.
 ///
 /// # Errors
 /// If the port cannot be used.
-pub async fn serve(port: u16, handle: impl AsyncFn(Call) -> Reply + 'static) -> io::Result<u16> {
-    let (listener, handle) = (TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?, Rc::new(handle));
+pub async fn serve(
+    address: &Address,
+    port: u16,
+    handle: impl AsyncFn(Call) -> Reply + 'static,
+) -> io::Result<u16> {
+    let (listener, handle) = (TcpListener::bind((address.listen, port)).await?, Rc::new(handle));
+    let host: Rc<str> = address.advertised.as_str().into();
     let (port, room) = (listener.local_addr()?.port(), std::sync::Arc::new(Semaphore::new(CONNECTIONS_MAX)));
     spawn(async move {
         while let Ok(place) = std::sync::Arc::clone(&room).acquire_owned().await {
@@ -85,10 +89,11 @@ pub async fn serve(port: u16, handle: impl AsyncFn(Call) -> Reply + 'static) -> 
             };
             let (handle, phase) = (Rc::clone(&handle), watch::Sender::new(Phase::Receiving));
             let stalled = stalled(phase.subscribe());
+            let host = Rc::clone(&host);
             let service = service_fn(move |request| {
-                let (handle, phase) = (Rc::clone(&handle), phase.clone());
+                let (handle, phase, host) = (Rc::clone(&handle), phase.clone(), Rc::clone(&host));
                 async move {
-                    let call = read(request).await;
+                    let call = read(request, &host).await;
                     phase.send_replace(Phase::Handling);
                     let (status, body) = match call {
                         Ok(call) => handle(call).await,
@@ -117,20 +122,24 @@ pub async fn serve(port: u16, handle: impl AsyncFn(Call) -> Reply + 'static) -> 
 }
 
 /// Browsers add these headers, and a page that has pointed its own name at loopback has that name as the host.
-fn is_from_a_page(headers: &HeaderMap) -> bool {
+fn is_from_a_page(headers: &HeaderMap, advertised: &str) -> bool {
     let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    let is_local = matches!(host.rsplit_once(':').map_or(host, |(name, _)| name), "127.0.0.1" | "localhost");
-    !is_local
+    let name = host.trim_end_matches(|one: char| one.is_ascii_digit()).strip_suffix(':').unwrap_or(host);
+    !["127.0.0.1", "localhost", advertised]
+        .iter()
+        .any(|own| own.eq_ignore_ascii_case(name.trim_matches(['[', ']'])))
         || headers.contains_key(ORIGIN)
         || headers.get("sec-fetch-site").is_some_and(|site| site != "none")
 }
 
-async fn read(request: Request<Incoming>) -> Result<Call, Reply> {
+async fn read(request: Request<Incoming>, host: &str) -> Result<Call, Reply> {
     let (head, mut incoming) = request.into_parts();
-    if is_from_a_page(&head.headers) {
+    if is_from_a_page(&head.headers, host) {
         return Err(problem(
             403,
-            "requests from web pages are refused; use 127.0.0.1 as the host, and send no Origin header",
+            &format!(
+                "requests from web pages are refused; use {host} as the host, and send no Origin header"
+            ),
         ));
     }
     let mut body = Vec::new();

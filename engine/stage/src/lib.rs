@@ -8,20 +8,33 @@
 //!
 //! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
+mod access;
+mod clients;
+mod dependencies;
 mod folder;
 mod gateway;
 mod groups;
+mod held;
 pub mod http;
 mod journal;
 mod links;
+mod logins;
+mod near;
 mod nodes;
 mod requests;
 mod stage;
 mod state;
+mod trust;
 mod witness;
+mod writes;
 
+pub use access::{Access, Address};
+pub use clients::{ClientState, Mismatch};
+pub use dependencies::{DEPENDENCIES_MAX, Dependency, DependencyFault};
 pub use journal::{Entry, Fact};
 pub use links::Party;
 pub use requests::{RequestRule, Treatment};
 pub use stage::{Hold, Options, Stage, sleep, spawn, within};
 pub use state::{Group, NodeState, Partition, Session, State};
+pub use trust::Trust;
+pub use writes::{Write, WrittenRecord};

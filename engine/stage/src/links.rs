@@ -10,6 +10,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tribunal_engine::id::NodeId;
 
+use crate::held::Hits;
 use crate::stage::{Shared, TICK};
 use crate::{Hold, Stage, sleep};
 
@@ -62,6 +63,12 @@ impl Stage {
         })
     }
 
+    /// Holds the connections of other nodes to a node's broker, so that it leads on and is not replicated. What is held when the node
+    /// ends never arrives.
+    pub fn cut_followers(&self, node: NodeId) -> Hold {
+        self.0.cut_off.add(node)
+    }
+
     fn disturb(&self, rule: LinkRule) -> Hold {
         let (rule, shared) = (Rc::new(rule), Rc::clone(&self.0));
         shared.links.borrow_mut().push(Rc::clone(&rule));
@@ -92,20 +99,35 @@ impl Shared {
         let (one, other) = (Party::Node(from), Party::Node(to));
         self.travel(one, other).await;
         let Some(mut far) = self.connect(to, port).await else { return };
-        let (near, far) = (near.split(), far.split());
-        select(pin!(self.carry(near.0, far.1, one, other)), pin!(self.carry(far.0, near.1, other, one)))
-            .await;
-    }
-
-    async fn carry(&self, mut source: ReadHalf<'_>, mut sink: WriteHalf<'_>, from: Party, to: Party) {
-        let mut chunk = Vec::with_capacity(CHUNK_BYTES);
-        loop {
-            chunk.clear();
-            let read = source.read_buf(&mut chunk).await;
-            self.travel(from, to).await;
-            if !matches!(read, Ok(1..)) || sink.write_all(&chunk).await.is_err() {
-                return;
+        let (near, far, start, hits) = (near.split(), far.split(), self.starts(to), Hits::default());
+        let is_to_broker = from != to && self.broker_ports.get(&to) == Some(&port);
+        // Whether the bytes arrive.
+        let pass = async |sender, receiver| {
+            self.travel(sender, receiver).await;
+            while is_to_broker && self.starts(to) == start && self.cut_off.hits(&to, &hits) {
+                sleep(TICK).await;
             }
+            !is_to_broker || self.starts(to) == start
+        };
+        select(
+            pin!(carry(near.0, far.1, || pass(one, other))),
+            pin!(carry(far.0, near.1, || pass(other, one))),
+        )
+        .await;
+    }
+}
+
+async fn carry<F: Future<Output = bool>>(
+    mut source: ReadHalf<'_>,
+    mut sink: WriteHalf<'_>,
+    pass: impl Fn() -> F,
+) {
+    let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+    loop {
+        chunk.clear();
+        let read = source.read_buf(&mut chunk).await;
+        if !pass().await || !matches!(read, Ok(1..)) || sink.write_all(&chunk).await.is_err() {
+            return;
         }
     }
 }

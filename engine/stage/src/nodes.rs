@@ -55,7 +55,8 @@ pub(crate) struct Node {
     pub(crate) held_paused: u32,
     paused: Vec<Paused>,
     is_stopping: bool,
-    starts: u64,
+    /// It grows with each start and each end.
+    pub(crate) starts: u64,
     /// Why it has ended by itself. It is not started again.
     pub(crate) failure: Option<String>,
 }

@@ -3,6 +3,7 @@
 use std::cell::{Cell, Ref, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::{IpAddr, Ipv4Addr};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
@@ -18,11 +19,16 @@ use tribunal_serve::{ClusterPlan, Data, Member, Secured, ServeError};
 
 use crate::folder::Folder;
 use crate::gateway::{self, ClientPorts};
+use crate::held::Held;
 use crate::journal::Journal;
 use crate::links::LinkRule;
+use crate::logins::Logins;
 use crate::nodes::{Listeners, Node, ProcessMessage};
 use crate::requests::ActiveRule;
-use crate::{Entry, Fact, NodeState, State};
+use crate::writes::WriteListener;
+use crate::{
+    Access, Address, Dependency, DependencyFault, Entry, Fact, NodeState, State, Trust, dependencies,
+};
 
 pub(crate) const LOOPBACK: &str = "127.0.0.1";
 /// How often a condition is looked at.
@@ -80,6 +86,8 @@ pub struct Options {
     pub on_event: EventListener,
     /// Gets their metrics.
     pub publish: Option<Publish>,
+    /// The address, logins and dependencies of clients.
+    pub access: Access,
 }
 
 pub(crate) struct Shared {
@@ -94,6 +102,17 @@ pub(crate) struct Shared {
     pub(crate) state: RefCell<State>,
     pub(crate) links: RefCell<Vec<Rc<LinkRule>>>,
     pub(crate) rules: RefCell<Vec<Rc<ActiveRule>>>,
+    address: Address,
+    trust: Option<Trust>,
+    pub(crate) dependencies: Vec<Dependency>,
+    /// By the indexes of the dependency and the client.
+    pub(crate) proxy_ports: BTreeMap<(usize, usize), u16>,
+    /// With the index of the dependency.
+    pub(crate) disturbed: Rc<Held<(usize, DependencyFault)>>,
+    /// Nodes that their followers do not reach.
+    pub(crate) cut_off: Rc<Held<NodeId>>,
+    pub(crate) expiries: Rc<Held<()>>,
+    pub(crate) write_listeners: RefCell<Vec<WriteListener>>,
     /// Members whose next heartbeat is told that the group rebalances.
     pub(crate) must_rejoin: RefCell<BTreeSet<String>>,
     /// How the stage itself logs in.
@@ -116,6 +135,11 @@ impl Shared {
         self.nodes.borrow().get(&node).filter(|node| node.serves(port))?;
         let stream = TcpStream::connect((LOOPBACK, port)).await.ok()?;
         stream.set_nodelay(true).ok().map(|()| stream)
+    }
+
+    /// It changes when the node starts or ends.
+    pub(crate) fn starts(&self, node: NodeId) -> Option<u64> {
+        self.nodes.borrow().get(&node).map(|node| node.starts)
     }
 
     fn change(&self, id: NodeId, change: impl FnOnce(&mut Node)) {
@@ -143,8 +167,12 @@ impl Shared {
     }
 }
 
-fn bind(port: u16) -> Result<(u16, TcpListener), ServeError> {
-    let endpoint = Endpoint::new(LOOPBACK, port);
+fn failed(why: String) -> ServeError {
+    ServeError::System(io::Error::other(why))
+}
+
+fn bind(address: IpAddr, port: u16) -> Result<(u16, TcpListener), ServeError> {
+    let endpoint = Endpoint::new(&address.to_string(), port);
     let bound = listen(&endpoint)
         .and_then(|listener| Ok((listener.local_addr()?.port(), TcpListener::from_std(listener)?)));
     bound.map_err(|source| ServeError::Listen { endpoint, source })
@@ -175,6 +203,16 @@ fn take_tls(members: &mut [Member]) -> Result<(Option<Acceptor>, Security), Stri
     Ok(taken)
 }
 
+fn secure(
+    folder: &Folder,
+    address: &Address,
+    users: &[(String, String)],
+) -> Result<(Trust, Rc<Logins>), ServeError> {
+    let (trust, identity) = Trust::new(folder.path(), &address.advertised)
+        .map_err(|error| failed(format!("cannot make the certificate of the brokers: {error}")))?;
+    Ok((trust, Rc::new(Logins::new(identity, users).map_err(failed)?)))
+}
+
 /// A cluster that runs. Clones are the same cluster.
 #[derive(Clone)]
 pub struct Stage(pub(crate) Rc<Shared>);
@@ -183,20 +221,19 @@ impl Stage {
     /// Starts the cluster of a plan whose own ports are free ones, and waits until it serves.
     ///
     /// # Errors
-    /// If a port or the temporary directory cannot be used, or a node does not start.
+    /// If a port or the temporary directory cannot be used, a dependency accepts no connection, or a node does not start.
     pub async fn start(plan: &ClusterPlan, options: Options) -> Result<Stage, ServeError> {
         raise_file_limit();
+        let Access { address, logins, dependencies } = options.access;
+        dependencies::check(&dependencies).await.map_err(failed)?;
         let temporary = std::env::temp_dir();
         let folder = Folder::new(&temporary).map_err(|error| {
-            ServeError::System(io::Error::other(format!(
-                "cannot create a directory in {}: {error}; set TMPDIR",
-                temporary.display()
-            )))
+            failed(format!("cannot create a directory in {}: {error}; set TMPDIR", temporary.display()))
         })?;
         let mut open = plan.open(&Data::Kept(folder.path().to_owned()))?;
         let mut members = std::mem::take(&mut open.members);
-        let (tls, security) =
-            take_tls(&mut members).map_err(|why| ServeError::System(io::Error::other(why)))?;
+        let (tls, security) = take_tls(&mut members).map_err(failed)?;
+        let (trust, logins) = logins.map(|users| secure(&folder, &address, &users)).transpose()?.unzip();
         let mut nodes =
             members.into_iter().map(Node::new).collect::<io::Result<Vec<_>>>().map_err(ServeError::System)?;
         let ports = nodes
@@ -206,6 +243,8 @@ impl Stage {
             .map_err(ServeError::System)?;
         let broker_ports: BTreeMap<NodeId, u16> =
             ports.iter().filter_map(|(id, own)| Some((*id, *own.last()?))).collect();
+        let loopback = Address::default();
+        let address_of = |index| if index < options.clients { &address } else { &loopback };
         let mut doors = Vec::new();
         for index in 0..=options.clients {
             let first = if index == 0 { options.first_port } else { 0 };
@@ -213,19 +252,29 @@ impl Stage {
                 || ServeError::Ports { first, count: u16::try_from(ports.len()).unwrap_or(u16::MAX) };
             let port =
                 |place: u16| if first == 0 { Ok(0) } else { first.checked_add(place).ok_or_else(too_high) };
-            doors
-                .push((0..).zip(&ports).map(|(place, _)| bind(port(place)?)).collect::<Result<Vec<_>, _>>()?);
+            doors.push(
+                (0..)
+                    .zip(&ports)
+                    .map(|(place, _)| bind(address_of(index).listen, port(place)?))
+                    .collect::<Result<Vec<_>, _>>()?,
+            );
         }
         let mut relays = Vec::new();
         for node in &mut nodes {
             for (to, port) in ports.iter().flat_map(|(to, own)| own.iter().map(|port| (*to, *port))) {
-                let (relay, listener) = bind(0)?;
+                let (relay, listener) = bind(Ipv4Addr::LOCALHOST.into(), 0)?;
                 node.routes.insert(Endpoint::new(LOOPBACK, port), Endpoint::new(LOOPBACK, relay));
                 relays.push((listener, node.id(), to, port));
             }
         }
-        let address = |door: &Vec<(u16, TcpListener)>| {
-            door.iter().map(|(port, _)| format!("{LOOPBACK}:{port}")).collect::<Vec<_>>().join(",")
+        let mut proxies = BTreeMap::new();
+        for place in
+            (0..dependencies.len()).flat_map(|index| (0..options.clients).map(move |client| (index, client)))
+        {
+            proxies.insert(place, bind(address.listen, 0)?);
+        }
+        let bootstrap = |(index, door): (usize, &Vec<(u16, TcpListener)>)| {
+            door.iter().map(|(port, _)| address_of(index).with_port(*port)).collect::<Vec<_>>().join(",")
         };
         let (news, heard) = unbounded_channel();
         let shared = Rc::new(Shared {
@@ -234,7 +283,15 @@ impl Stage {
             audience: Listeners { news, on_event: options.on_event, publish: options.publish },
             news: RefCell::new(heard),
             journal: RefCell::default(),
-            addresses: doors.iter().map(address).collect(),
+            addresses: doors.iter().enumerate().map(bootstrap).collect(),
+            address: address.clone(),
+            trust,
+            dependencies,
+            proxy_ports: proxies.iter().map(|(place, (port, _))| (*place, *port)).collect(),
+            disturbed: Held::new(),
+            cut_off: Held::new(),
+            expiries: Held::new(),
+            write_listeners: RefCell::default(),
             broker_ports,
             state: RefCell::default(),
             links: RefCell::default(),
@@ -253,11 +310,19 @@ impl Stage {
                 async move { shared.relay(stream, from, to, port).await }
             });
         }
+        for ((index, client), (_, listener)) in proxies {
+            let shared = Rc::clone(&shared);
+            accept(listener, move |stream| {
+                let shared = Rc::clone(&shared);
+                async move { shared.proxy(stream, index, client).await }
+            });
+        }
         for (index, listeners) in doors.into_iter().enumerate() {
-            let ports =
-                shared.broker_ports.values().copied().zip(listeners.iter().map(|(port, _)| *port)).collect();
+            let told = listeners.iter().map(|(port, _)| Endpoint::new(&address_of(index).advertised, *port));
+            let endpoints = shared.broker_ports.values().copied().zip(told).collect();
             let client = (index < options.clients).then_some(index);
-            let door = Rc::new(ClientPorts { client, ports, tls: client.and(tls.clone()) });
+            let (tls, logins) = (client.and(tls.clone()), client.and(logins.clone()));
+            let door = Rc::new(ClientPorts { client, endpoints, tls, logins });
             for ((broker, port), (_, listener)) in shared.broker_ports.clone().into_iter().zip(listeners) {
                 let own = (Rc::clone(&shared), Rc::clone(&door));
                 accept(listener, move |stream| {
@@ -307,6 +372,7 @@ impl Stage {
     /// Ends all nodes, and removes their data.
     pub fn close(&self) {
         self.0.nodes.borrow_mut().clear();
+        self.0.write_listeners.take();
         self.0.folder.take();
     }
 
@@ -363,6 +429,24 @@ impl Stage {
         &self.0.addresses[client]
     }
 
+    /// `bootstrap.servers` on loopback, for clients that get no faults of links or requests, and need none of [`Access::logins`].
+    #[must_use]
+    pub fn own_bootstrap(&self) -> &str {
+        self.bootstrap(self.clients())
+    }
+
+    /// Where the ports of clients are.
+    #[must_use]
+    pub fn address(&self) -> &Address {
+        &self.0.address
+    }
+
+    /// With [`Access::logins`], how clients trust the certificate.
+    #[must_use]
+    pub fn trust(&self) -> Option<&Trust> {
+        self.0.trust.as_ref()
+    }
+
     /// The directory of a cluster with `--secure`.
     #[must_use]
     pub fn secured(&self) -> Option<&Secured> {
@@ -375,7 +459,7 @@ impl Stage {
     /// Never: the addresses are the stage's own.
     #[must_use]
     pub fn kafka(&self) -> Kafka<RealPlatform> {
-        Kafka::connect(self.bootstrap(self.clients()))
+        Kafka::connect(self.own_bootstrap())
             .expect("addresses of loopback")
             .client_id("tribunal")
             .with_security(&self.0.security.clone().into())

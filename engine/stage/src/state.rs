@@ -13,7 +13,7 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicId, TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 
-use crate::Fact;
+use crate::{ClientState, Fact};
 
 /// What the processes of a node do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -103,11 +103,9 @@ pub struct State {
     pub sessions: BTreeMap<String, Session>,
     /// Open connections of clients to each broker.
     pub connections: BTreeMap<NodeId, u64>,
-    /// When a client last sent a request.
-    pub last_request: Option<Duration>,
-    /// When one last fetched.
-    pub last_fetch: Option<Duration>,
-    /// When one was last told to wait for an open transaction.
+    /// By the index of their ports, from their first connection on.
+    pub clients: BTreeMap<usize, ClientState>,
+    /// When a client was last told to wait for an open transaction.
     pub last_unstable: Option<Duration>,
     /// The offsets that fetch responses have carried.
     pub delivered: u64,
@@ -117,6 +115,18 @@ pub struct State {
 }
 
 impl State {
+    /// When any client last sent a request.
+    #[must_use]
+    pub fn last_request(&self) -> Option<Duration> {
+        self.clients.values().filter_map(|client| client.last_request).max()
+    }
+
+    /// When any client last fetched.
+    #[must_use]
+    pub fn last_fetch(&self) -> Option<Duration> {
+        self.clients.values().filter_map(|client| client.last_fetch).max()
+    }
+
     /// Whether a node runs.
     #[must_use]
     pub fn is_up(&self, node: NodeId) -> bool {

@@ -7,29 +7,47 @@ use std::time::Duration;
 
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{TopicId, TopicName, TopicPartition};
-use tribunal_engine::message::{FetchResponse, OffsetSpec, OffsetToCommit, Request, Response};
+use tribunal_engine::message::{
+    FetchResponse, FindCoordinatorRequest, OffsetSpec, OffsetToCommit, ProduceRequest, Request, Response,
+};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::batch_heads;
 
+use crate::near::Near;
 use crate::stage::Shared;
 use crate::{Fact, Session};
 
 pub(crate) struct Witness<'s> {
     pub(crate) shared: &'s Shared,
     pub(crate) client: usize,
-    pub(crate) closed: Rc<Cell<Option<Duration>>>,
+    closed: Rc<Cell<Option<Duration>>>,
+    is_engaged: Rc<Cell<bool>>,
     /// In a fetch session, a request names only the positions that have changed.
-    pub(crate) positions: BTreeMap<TopicPartition, Offset>,
+    positions: BTreeMap<TopicPartition, Offset>,
+    /// The produce request that is being served, and when it arrived.
+    pub(crate) writing: Cell<Option<(ProduceRequest, Duration)>>,
 }
 
-impl Witness<'_> {
+impl<'s> Witness<'s> {
+    pub(crate) fn new(near: &Near<'s>, client: usize) -> Witness<'s> {
+        let (closed, is_engaged) = (Rc::clone(&near.closed), Rc::clone(&near.is_engaged));
+        Witness {
+            shared: near.shared,
+            client,
+            closed,
+            is_engaged,
+            positions: BTreeMap::new(),
+            writing: Cell::new(None),
+        }
+    }
+
     /// A client knows the id of a topic only from a response that has passed here.
     fn topic(&self, name: Option<&TopicName>, id: TopicId) -> Option<TopicName> {
         let id = name.map_or(Some(id), TopicName::stands_for);
         id.map_or_else(|| name.cloned(), |id| self.shared.state.borrow().topic_names.get(&id).cloned())
     }
 
-    fn named(&self, partition: &TopicPartition) -> TopicPartition {
+    pub(crate) fn named(&self, partition: &TopicPartition) -> TopicPartition {
         let topic =
             self.topic(Some(&partition.topic), TopicId::ZERO).unwrap_or_else(|| partition.topic.clone());
         TopicPartition { topic, partition: partition.partition }
@@ -54,6 +72,7 @@ impl Witness<'_> {
 
     fn member(&self, group: &str, member: &str, timeout: Option<Duration>, is_static: bool) {
         if !member.is_empty() {
+            self.is_engaged.set(true);
             let (client, closed) = (self.client, Rc::clone(&self.closed));
             let sessions = &mut self.shared.state.borrow_mut().sessions;
             let (timeout, is_static) = sessions
@@ -68,10 +87,10 @@ impl Witness<'_> {
 
     pub(crate) fn request(&mut self, request: &Request) {
         let (shared, client) = (self.shared, self.client);
-        shared.state.borrow_mut().last_request = Some(shared.now());
+        shared.observe(client, |own| own.last_request = Some(shared.now()));
         match request {
             Request::Fetch(fetch) => {
-                shared.state.borrow_mut().last_fetch = Some(shared.now());
+                shared.observe(client, |own| own.last_fetch = Some(shared.now()));
                 for wanted in &fetch.topics {
                     let Some(topic) = self.topic(wanted.name.as_ref(), wanted.id) else { continue };
                     for one in &wanted.partitions {
@@ -88,6 +107,9 @@ impl Witness<'_> {
                 latest.for_each(|one| {
                     shared.note(Fact::AskedForEnd { client, partition: one.partition.clone() });
                 });
+            }
+            Request::FindCoordinator(find) if find.key_type == FindCoordinatorRequest::GROUP => {
+                shared.observe(client, |own| own.wants_group = true);
             }
             Request::JoinGroup(join) => self.member(
                 &join.group_id,
@@ -132,7 +154,12 @@ impl Witness<'_> {
                 }
             }
             (Request::Produce(produce), Response::Produce(produced)) => {
+                self.wrote(|partition| {
+                    let outcome = produced.partitions.iter().find(|one| one.partition == *partition);
+                    outcome.filter(|_| self.closed.get().is_none()).map(|one| one.error)
+                });
                 for one in &produced.partitions {
+                    self.is_engaged.update(|is_engaged| is_engaged || one.error.is_error());
                     shared.note(Fact::Wrote {
                         client,
                         partition: self.named(&one.partition),

@@ -15,7 +15,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tribunal_engine::client::block_on;
 use tribunal_serve::{ClusterPlan, ServerProperties};
 use tribunal_stage::http::{Call, Reply};
-use tribunal_stage::{Options, Stage, spawn};
+use tribunal_stage::{Access, Options, Stage, spawn};
 use tribunal_try::faults::Control;
 
 type Asked = (Call, mpsc::Sender<Reply>);
@@ -42,7 +42,13 @@ async fn serve(
 ) {
     let stage = match Stage::start(
         plan,
-        Options { first_port: 0, clients: 1, on_event: Arc::new(|_, _| {}), publish: None },
+        Options {
+            first_port: 0,
+            clients: 1,
+            on_event: Arc::new(|_, _| {}),
+            publish: None,
+            access: Access::default(),
+        },
     )
     .await
     {

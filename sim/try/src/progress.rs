@@ -226,7 +226,7 @@ impl Progress {
         let is_gone = !now.evidence.groups.is_empty() && !has_members;
         let symptom = match () {
             () if is_gone => "Its process runs, but its group has no members",
-            () if !is_recent(state.last_request) => "Its process runs, but sends no requests",
+            () if !is_recent(state.last_request()) => "Its process runs, but sends no requests",
             () if now.evidence.records[record].place.as_ref().is_none_or(|(partition, _)| {
                 !state.partitions.get(partition).is_some_and(|own| own.is_fetched)
             }) =>

@@ -273,7 +273,7 @@ impl Trial {
                     .is_none_or(|members| members >= self.stage.clients());
             self.unread_input(state).is_none() && is_whole
         };
-        if self.stage.wait(limit, |state| has_failed() || state.last_fetch.is_some()).await {
+        if self.stage.wait(limit, |state| has_failed() || state.last_fetch().is_some()).await {
             self.stage.wait(STRAGGLERS_MAX, |state| has_failed() || is_ready(state)).await;
         }
         let state = self.stage.state();
@@ -288,7 +288,7 @@ impl Trial {
                 return Ok(());
             }
             (_, Some(how), _) => format!("the application {} before it read its input", how.words()),
-            _ if state.last_request.is_none() => format!(
+            _ if state.last_request().is_none() => format!(
                 "the application did not connect within {}. The brokers are at {}, without TLS or SASL. That address is in {}, and replaces {{bootstrap}} in the command",
                 time(limit),
                 self.stage.bootstrap(0),

@@ -232,7 +232,7 @@ impl Arguments {
     async fn stage(&self, file: &TrialFile, tell: &mut impl FnMut(&str)) -> Result<Stage, String> {
         let (plan, clients) = (self.cluster(file)?, self.instances.or(file.instances).unwrap_or(1) as usize);
         let options =
-            |first_port| Options { first_port, clients, on_event: Arc::new(|_, _| {}), publish: None };
+            |first_port| Options { first_port, clients, on_event: Arc::new(|_, _| {}), publish: None, access: tribunal_stage::Access::default() };
         let started = match Stage::start(&plan, options(self.port.unwrap_or(PORT_DEFAULT))).await {
             Err(ServeError::Listen { endpoint, .. }) if self.port.is_none() => {
                 tell(&format!(

@@ -26,8 +26,9 @@ pub(super) fn serve(
         let stage = Stage::start(plan, options).await.map_err(io::Error::other)?;
         let served = async {
             let control = Control::new(&stage);
-            let port =
-                http::serve(port, async move |call| control.respond(call).await).await.map_err(|error| {
+            let port = http::serve(stage.address(), port, async move |call| control.respond(call).await)
+                .await
+                .map_err(|error| {
                     io::Error::other(format!(
                         "cannot listen on port {port}: {error}; give --control a free port, or 0"
                     ))

@@ -15,7 +15,7 @@ use tribunal_serve::{
     ServeError, ServerProperties, Wake, hear_at, start_log, use_small_pages,
 };
 use tribunal_sim::campaign::verdict::Exit;
-use tribunal_stage::Options;
+use tribunal_stage::{Access, Options};
 
 use super::Streams;
 
@@ -111,8 +111,13 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let Some(planned) = plan(arguments, streams)? else { return Ok(Exit::Usage) };
     let publish = metrics.map(|_| -> Publish { Arc::new(move |snapshot| board.publish(snapshot)) });
     if let (Some(control), Planned::Cluster(plan, _)) = (arguments.control, &planned) {
-        let options =
-            Options { first_port: arguments.port, clients: 1, on_event: tribunal_serve::hear(), publish };
+        let options = Options {
+            first_port: arguments.port,
+            clients: 1,
+            on_event: tribunal_serve::hear(),
+            publish,
+            access: Access::default(),
+        };
         return super::control::serve(plan, options, (control, metrics), arguments.while_stdin, streams);
     }
     let open = match planned.open() {

@@ -17,7 +17,7 @@ use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::message::ApiKey;
 use tribunal_engine::rng::Rng;
 use tribunal_serve::{ClusterPlan, ServerProperties};
-use tribunal_stage::{Options, RequestRule, Stage, Treatment, within};
+use tribunal_stage::{Access, Options, RequestRule, Stage, Treatment, within};
 
 use super::serve::Served;
 
@@ -182,7 +182,13 @@ fn a_source_that_may_not_be_read_stops_it_and_a_passing_error_is_reported() {
     properties.add_flag("group.initial.rebalance.delay.ms=0").expect("a setting");
     let plan = ClusterPlan::new(1, None, 0, properties, false).expect("valid");
     let work = async {
-        let options = Options { first_port: 0, clients: 1, on_event: Arc::new(|_, _| {}), publish: None };
+        let options = Options {
+            first_port: 0,
+            clients: 1,
+            on_event: Arc::new(|_, _| {}),
+            publish: None,
+            access: Access::default(),
+        };
         let stage = Stage::start(&plan, options).await.expect("a cluster");
         let refuse = |error| {
             stage.intercept(RequestRule {
