@@ -11,7 +11,7 @@ const MODELS: &str = "capture-model mirror-model stream-model";
 /// The crates of the workspace that a crate may import, all without `tribunal-`; `None` for any.
 fn allowed(name: &str) -> Option<String> {
     let names = match name {
-        "process" | "results" | "security" => "",
+        "process" | "registry" | "results" | "security" => "",
         "engine" => "security",
         "connect" | "serve" => "engine security",
         "exporter" | "streams" | "runtime" | "settings" | "worlds" => "engine",
@@ -24,7 +24,7 @@ fn allowed(name: &str) -> Option<String> {
         "scenario" => &format!("{COMPONENTS} {MODELS} settings"),
         "sim" => &format!("{COMPONENTS} {MODELS} settings runtime scenario results alerts worlds"),
         "load" => "engine security settings scenario results sim",
-        "try" => "engine serve stage process scenario results",
+        "try" => "engine registry serve stage process scenario results",
         "tribunal" | "bench" => return None,
         _ => panic!("say here what the crate {name} may import"),
     };
