@@ -1,38 +1,36 @@
-"""`tribunal try` on real applications. A trial mostly waits, so several run at once. Their files stay in target/ci/try."""
+"""`tribunal try` on applications that read one topic and write another, in four languages. kinds.py has other kinds of services."""
 
-import json
 import os
-import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import time
-import unittest
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-HERE, BUILT, TRIBUNAL = Path(__file__).resolve().parent / "applications", Path(os.environ["BUILT"]), os.environ["TRIBUNAL"]
-AT_ONCE = int(os.environ.get("AT_ONCE", "4"))
+import harness
+from harness import APPLICATIONS, BUILT, JAVA, LIST_PAID, ORDERS, Case, command_line
+from kinds import TRIALS, Judged
+
 COMMANDS = {
-    "python": [sys.executable, HERE / "billing.py"],
-    "java": ["java", "-XX:TieredStopAtLevel=1", "Billing"],
+    "python": [sys.executable, APPLICATIONS / "billing.py"],
+    "java": JAVA,
     "go": [BUILT / "billing"],
     "node": ["node", BUILT / "billing.mjs"],
 }
-LIST_PAID = f"{sys.executable} -c \"import sqlite3; print(*sqlite3.connect('payments.db').execute('select id from paid'), sep=chr(10))\""
+LOG_BYTES = 8 << 20
 EARLY = "commits before its outputs are written"
 # The application, the options of the trial, and a part of the verdict.
 WRONG = [
     ("python commit-first", [], EARLY),
     ("python worker-pool", [], EARLY),
     ("python off-by-one", [], "commits one offset too few"),
-    ("python poison", [HERE / "poison.toml"], "is in a crash loop"),
+    ("python poison", [APPLICATIONS / "poison.toml"], "is in a crash loop"),
     ("python database-first", ["--processed", LIST_PAID], "writes to two places"),
     ("java stops-in-the-middle", [], "When it got SIGTERM, it committed"),
     ("java slow-poll", [], "max.poll.interval.ms"),
     ("go errors-ignored", [], "while its writes were refused"),
-    ("go latest", [HERE / "more-partitions.toml"], "auto.offset.reset=latest"),
+    ("go latest", [APPLICATIONS / "more-partitions.toml"], "auto.offset.reset=latest"),
     ("node no-flush", [], "When it got SIGTERM, it committed"),
     ("node never-commits", [], "never commits"),
     ("node gives-up", ["--topic", "payments"], "did not come back after the fault"),
@@ -43,20 +41,11 @@ RIGHT = [("python none", []), ("java none", []), ("java transactions", ["--promi
 def arguments(application, options):
     language, *words = application.split()
     topic = ["--topic", "payments"] if language == "go" else []
-    return [TRIBUNAL, "try", *options, "--input", f"orders={HERE / 'orders.jsonl'}", *topic, "--port", "0", "--out", ".", "--json", "--", *COMMANDS[language], *words]
+    return command_line([*options, *ORDERS, *topic], [*COMMANDS[language], *words])
 
 
 def trial(application, options, *_, run=0):
-    """Its exit code, its result, and what it says."""
-    folder = BUILT / "trials" / f"{application} {run}".replace(" ", "-")
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
-    began = time.monotonic()
-    done = subprocess.run(arguments(application, options), cwd=folder, capture_output=True, text=True, timeout=600, check=False)
-    result = json.loads(done.stdout or "{}")
-    says = " ".join([result.get("headline", done.stderr), *result.get("details", [])])
-    print(f"{application}: exit {done.returncode} after {time.monotonic() - began:.0f} s: {says}", flush=True)
-    return done.returncode, result, says
+    return harness.run(f"{application} {run}", arguments(application, options))
 
 
 def processes(folder):
@@ -71,27 +60,24 @@ def processes(folder):
     return found
 
 
-class Case(unittest.TestCase):
-    def setUp(self):
-        self.pool = self.enterContext(ThreadPoolExecutor(AT_ONCE))
+class Sample(Judged):
+    at_once = 6
 
-    def assert_broken(self, tried, symptom):
-        code, _, says = tried.result()
-        self.assertEqual(code, 1, says)
-        self.assertIn(symptom, says)
-
-    def assert_held(self, tried):
-        code, result, says = tried.result()
-        self.assertEqual(code, 0, says)
-        self.assertEqual([fault["name"] for fault in result["faults"] if not fault["affected"]], [])
-
-
-class Sample(Case):
-    def test_one_right_and_two_wrong_applications(self):
+    def test_right_and_wrong_applications(self):
         right, wrong = self.pool.submit(trial, *RIGHT[0]), [(self.pool.submit(trial, *case), case[2]) for case in (WRONG[0], WRONG[3])]
+        self.judge(self.start(["database wrong", "load http wrong", "secure SASL_SSL right", *(name for name in TRIALS if name.startswith("early"))]))
         self.assert_held(right)
         for tried, symptom in wrong:
             self.assert_broken(tried, symptom)
+
+    def test_a_log_is_capped(self):
+        chatter = f"echo the beginning; yes chatter | head -c {3 * LOG_BYTES}; echo the end; exit 1"
+        tried = harness.run("capped log", command_line(ORDERS, ["sh", "-c", chatter]))
+        self.assertEqual(tried.code, 2, tried.says)
+        self.assertIn("the end", tried.says)
+        first, latest = (tried.folder / "app-0.first.log").read_bytes(), (tried.folder / "app-0.log").read_bytes()
+        self.assertLessEqual(max(len(first), len(latest)), LOG_BYTES)
+        self.assertEqual((first[:14], latest[-8:]), (b"the beginning\n", b"the end\n"))
 
     def test_nothing_is_left_after_a_kill(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
@@ -128,18 +114,14 @@ class Right(Case):
             with self.subTest(application):
                 results = [tried.result() for tried in runs]
                 self.assertNotIn(1, [code for code, *_ in results])
-                held = [code == 0 and all(fault["affected"] for fault in result["faults"]) for code, result, _ in results]
+                held = [code == 0 and all(fault["affected"] for fault in result["faults"]) for code, result, *_ in results]
                 self.assertGreaterEqual(sum(held), 4)
 
 
 class Others(Case):
     def test_other_faults_and_promises(self):
-        rough = self.pool.submit(trial, "python none group.protocol=consumer", [HERE / "rough.toml"])
+        rough = self.pool.submit(trial, "python none group.protocol=consumer", [APPLICATIONS / "rough.toml"])
         twice = self.pool.submit(trial, "node never-commits", ["--promise", "at-most-once"], run="twice")
         self.assert_broken(self.pool.submit(trial, "python buffered", ["--processed", LIST_PAID]), "The application lost")
         self.assert_held(rough)
         self.assert_broken(twice, "more than once")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -15,7 +15,7 @@ import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Reads `orders` and writes `payments`. The argument names a mistake, or is `none` or `transactions`. */
+/** Reads `orders` and writes `payments`. The first argument names a mistake, or is `none` or `transactions`. Others are settings. */
 public class Billing {
     static volatile boolean stopping;
     static KafkaConsumer<String, String> consumer;
@@ -55,6 +55,7 @@ public class Billing {
     public static void main(String[] arguments) throws Exception {
         String mode = arguments[0];
         Map<String, Object> writing = new HashMap<>(Map.of("bootstrap.servers", System.getenv("KAFKA_BOOTSTRAP_SERVERS")));
+        for (String setting : List.of(arguments).subList(1, arguments.length)) writing.put(setting.split("=", 2)[0], setting.split("=", 2)[1]);
         Map<String, Object> reading = new HashMap<>(writing);
         reading.putAll(Map.of("group.id", "billing", "auto.offset.reset", "earliest", "enable.auto.commit", mode.equals("stops-in-the-middle")));
         if (mode.equals("slow-poll")) reading.put("max.poll.interval.ms", 1000);
