@@ -64,7 +64,7 @@ impl Writer<'_> {
             match (given.get(&field.name), self.avro.field(field)) {
                 (Some(value), (key, _)) => self.value(key, value, depth).map_err(within)?,
                 (None, (key, None)) => {
-                    self.value(key, &Value::Null, depth).map_err(|_| Mismatch::missing(&field.name))?
+                    self.value(key, &Value::Null, depth).map_err(|_| Mismatch::missing(&field.name))?;
                 }
                 (None, (key, Some(default))) => {
                     self.budget.spend(depth, default.len())?;
@@ -120,7 +120,7 @@ impl Writer<'_> {
             Type::Int => put_long(i32::try_from(long()?).ok()?.into(), &mut self.bytes),
             Type::Long => put_long(long()?, &mut self.bytes),
             Type::Float => {
-                self.bytes.extend(Some(value.as_f64()? as f32).filter(|it| it.is_finite())?.to_le_bytes())
+                self.bytes.extend(Some(value.as_f64()? as f32).filter(|it| it.is_finite())?.to_le_bytes());
             }
             Type::Double => self.bytes.extend(value.as_f64()?.to_le_bytes()),
             Type::String => {

@@ -5,7 +5,11 @@ use prost_reflect::{
     Cardinality, EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, Syntax,
 };
 
+/// A file with the groups of proto2 stays a descriptor.
 pub(crate) fn print(file: &FileDescriptor) -> String {
+    if file.parent_pool().all_messages().any(|message| message.fields().any(|field| field.is_group())) {
+        return super::serialize(file);
+    }
     let proto = file.file_descriptor_proto();
     let mut lines =
         vec![format!("syntax = \"proto{}\";", if file.syntax() == Syntax::Proto2 { 2 } else { 3 })];
