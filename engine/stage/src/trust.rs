@@ -1,6 +1,9 @@
 //! The certificate of the gateway, and the environment with which an unchanged application trusts it.
+//!
+//! librdkafka with a statically linked OpenSSL reads no variable. For Python, `sitecustomize.py` makes up for that. In other languages,
+//! such an application must set `ssl.ca.location`.
 
-use std::env::var_os;
+use std::env::{join_paths, split_paths, var_os};
 use std::error::Error;
 use std::ffi::OsString;
 use std::fs;
@@ -16,6 +19,7 @@ use crate::stage::LOOPBACK;
 /// Java's default. The store has no secret.
 const STORE_PASSWORD: &str = "changeit";
 const NODE: &str = "NODE_EXTRA_CA_CERTS";
+const PYTHON: &str = "PYTHONPATH";
 const JAVA: &str = "JAVA_TOOL_OPTIONS";
 
 /// How an application trusts the stage's CA, in addition to the roots of the system.
@@ -61,8 +65,10 @@ impl Trust {
         let own = vec![pem::parse(authority.certificate())?.into_contents()];
         let system = rustls_native_certs::load_native_certs().certs;
         let all: Vec<Vec<u8>> = own.iter().cloned().chain(system.iter().map(|der| der.to_vec())).collect();
+        let folder = std::path::absolute(folder.join("trust"))?;
+        fs::create_dir(&folder)?;
         let write = |name: &str, content: &[u8]| {
-            let path = std::path::absolute(folder.join(name))?;
+            let path = folder.join(name);
             fs::write(&path, content).map(|()| path)
         };
         let ca = write("ca.crt", in_pem(&own).as_bytes())?;
@@ -70,6 +76,9 @@ impl Trust {
         let extras =
             write("node.crt", in_pem(&[own, extras_of_node().unwrap_or_default()].concat()).as_bytes())?;
         let store = write("truststore.p12", &in_pkcs12(&all)?)?;
+        write("sitecustomize.py", include_bytes!("sitecustomize.py"))?;
+        let modules = var_os(PYTHON).filter(|paths| !paths.is_empty());
+        let modules = join_paths([folder].into_iter().chain(modules.iter().flat_map(split_paths)))?;
         let mut java = var_os(JAVA).unwrap_or_default();
         java.push(format!(
             " -Djavax.net.ssl.trustStore=\"{}\" -Djavax.net.ssl.trustStoreType=PKCS12 -Djavax.net.ssl.trustStorePassword={STORE_PASSWORD}",
@@ -80,6 +89,7 @@ impl Trust {
             ("SSL_CERT_FILE", bundle.into()),
             (NODE, extras.into()),
             (JAVA, java),
+            (PYTHON, modules),
         ];
         Ok((
             Trust { ca, variables: variables.map(|(name, value)| (name.to_owned(), value)).into() },

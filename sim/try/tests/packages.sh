@@ -9,7 +9,7 @@ trap 'rm -rf "$work"' EXIT
 
 python/build.sh "$tribunal" "$work"
 python3 -m venv "$work/fresh"
-"$work/fresh/bin/pip" install --quiet --disable-pip-version-check "$work"/*.whl pytest==9.2.0 confluent-kafka==2.16.2
+"$work/fresh/bin/pip" install --quiet --disable-pip-version-check "$work"/tribunal_kafka-*.whl pytest==9.2.0 confluent-kafka==2.16.2
 cp -R python/tests junit "$work"
 cd "$work"
 fresh/bin/tribunal --version

@@ -1,7 +1,6 @@
 //! `tribunal serve --control`.
 
 use std::io;
-use std::net::SocketAddr;
 
 use tokio::sync::mpsc::unbounded_channel;
 use tribunal_engine::client::block_on;
@@ -12,11 +11,11 @@ use tribunal_try::faults::Control;
 
 use super::Streams;
 
-/// Serves until it is told to stop. Its data is temporary, so nothing is flushed.
+/// Serves until it is told to stop. Its data is temporary, so nothing is flushed. `lines` tell of its other ports.
 pub(super) fn serve(
     plan: &ClusterPlan,
     options: Options,
-    (port, metrics): (u16, Option<SocketAddr>),
+    (port, lines): (u16, &str),
     while_stdin: bool,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
@@ -33,11 +32,13 @@ pub(super) fn serve(
                         "cannot listen on port {port}: {error}; give --control a free port, or 0"
                     ))
                 })?;
-            let metrics =
-                metrics.map(|address| format!("metrics: http://{address}/metrics\n")).unwrap_or_default();
+            let proxy = |name: &str| {
+                Some(format!("depends: {name}={}\n", stage.address().with_port(stage.proxy_port(name, 0)?)))
+            };
+            let proxies: String = stage.dependencies().iter().filter_map(|one| proxy(&one.name)).collect();
             let secure = super::serve::secure_line(stage.secured(), stage.bootstrap(0))?;
             streams.show(&format!(
-                "ready: bootstrap.servers={}\ncontrol: http://127.0.0.1:{port}\n{secure}{metrics}",
+                "ready: bootstrap.servers={}\ncontrol: http://127.0.0.1:{port}\n{secure}{lines}{proxies}",
                 stage.bootstrap(0)
             ))?;
             stopped.recv().await;

@@ -52,6 +52,10 @@ fn of_real_programs() -> impl IntoIterator<Item = Limit> {
         limit("Time to send that request, or to read the response", &show(http::TRANSFER_TIME_MAX)),
         limit("Time that it waits for a condition", &show(http::WAIT_MAX)),
         limit("Events or commits in one response", &faults::ENTRIES_MAX),
+        limit("Records in one request or response", &faults::PAGE_RECORDS_MAX),
+        limit("Size of the records after which that response ends", &size(faults::PAGE_BYTES_MAX)),
+        limit("Time to create a topic, or to write or read those records", &show(faults::TOPIC_TIME_MAX)),
+        limit("Dependencies of `try` or `serve`", &tribunal_stage::DEPENDENCIES_MAX),
         limit(
             "Faults that the control port lists; then it forgets those that have ended",
             &faults::FAULTS_MAX,

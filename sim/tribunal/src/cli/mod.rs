@@ -36,6 +36,7 @@ mod outcome;
 mod placement;
 mod printable;
 mod progress;
+mod registry;
 mod replay;
 mod run;
 mod scheduler;

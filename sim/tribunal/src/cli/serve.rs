@@ -15,9 +15,10 @@ use tribunal_serve::{
     ServeError, ServerProperties, Wake, hear_at, start_log, use_small_pages,
 };
 use tribunal_sim::campaign::verdict::Exit;
-use tribunal_stage::{Access, Options};
+use tribunal_stage::{Access, Dependency, Options};
 
 use super::Streams;
+use super::registry::Served;
 
 /// The arguments of `tribunal serve`.
 #[derive(Args, Debug)]
@@ -31,6 +32,7 @@ Examples:
   tribunal serve --brokers 6 --racks a,b,c           two brokers in each of three racks
   tribunal serve --metrics 9404                      let Prometheus scrape 127.0.0.1:9404
   tribunal serve --control 9090                      inject faults from tests (docs/control-port.md)
+  tribunal serve --registry 8081                     also serve a schema registry
   tribunal serve --secure ./secure                   require TLS and a login, with ACLs (docs/security.md)
   tribunal serve --judge                             use the defaults that Kafka client test suites expect
   tribunal serve --node 1 --config server.properties run one node of a multi-process cluster
@@ -86,6 +88,12 @@ pub(super) struct Arguments {
     /// Open a control port on 127.0.0.1, to inject faults and inspect the cluster from tests. 0: any free port
     #[arg(long, value_name = "PORT", conflicts_with_all = ["node", "data"])]
     control: Option<u16>,
+    /// Put a proxy in front of a TCP service, so that the control port can give it faults. Can be repeated
+    #[arg(long, value_name = "NAME=HOST:PORT", requires = "control")]
+    depends: Vec<String>,
+    /// Serve a schema registry on 127.0.0.1. With --data, its schemas are kept. 0: any free port
+    #[arg(long, value_name = "PORT", conflicts_with = "node")]
+    registry: Option<u16>,
     /// Require TLS and a login (SASL_SSL), with ACLs. Certificates, users and client settings are written to DIR, and reused. Default:
     /// `secure` in the data directory
     #[arg(long, value_name = "DIR", conflicts_with = "node")]
@@ -109,6 +117,16 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         Err(problem) => return super::refuse(streams, &problem),
     };
     let Some(planned) = plan(arguments, streams)? else { return Ok(Exit::Usage) };
+    // clap would repeat the value, which may be a URL with a password.
+    let dependencies =
+        match arguments.depends.iter().map(|text| text.parse()).collect::<Result<Vec<Dependency>, _>>() {
+            Ok(dependencies) => dependencies,
+            Err(problem) => return super::refuse(streams, &format!("--depends: {problem}")),
+        };
+    let registry = arguments.registry.map(Served::listen).transpose()?;
+    let registry = || registry.map_or(Ok(String::new()), |served| served.open(arguments.data.as_deref()));
+    let metrics_line =
+        metrics.map(|address| format!("metrics: http://{address}/metrics\n")).unwrap_or_default();
     let publish = metrics.map(|_| -> Publish { Arc::new(move |snapshot| board.publish(snapshot)) });
     if let (Some(control), Planned::Cluster(plan, _)) = (arguments.control, &planned) {
         let options = Options {
@@ -116,9 +134,15 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             clients: 1,
             on_event: tribunal_serve::hear(),
             publish,
-            access: Access::default(),
+            access: Access { dependencies, ..Access::default() },
         };
-        return super::control::serve(plan, options, (control, metrics), arguments.while_stdin, streams);
+        return super::control::serve(
+            plan,
+            options,
+            (control, &(metrics_line + &registry()?)),
+            arguments.while_stdin,
+            streams,
+        );
     }
     let open = match planned.open() {
         Ok(open) => open,
@@ -130,6 +154,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let brokers = open.bootstrap();
     let bootstrap: Vec<String> = brokers.iter().map(ToString::to_string).collect();
     let secure = secure_line(open.secured.as_ref(), &bootstrap.join(","))?;
+    let lines = secure + &metrics_line + &registry()?;
     let mut running = match Running::start(open, &hear_at(&brokers), publish.as_ref()) {
         Ok(running) => running,
         Err(error) => {
@@ -140,10 +165,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let waker = running.waker();
     on_end(arguments.while_stdin, move || waker.send(Wake::Interrupted).is_ok())?;
     if running.wait_until_ready() {
-        write!(streams.out, "ready: bootstrap.servers={}\n{secure}", bootstrap.join(","))?;
-        if let Some(address) = metrics {
-            writeln!(streams.out, "metrics: http://{address}/metrics")?;
-        }
+        write!(streams.out, "ready: bootstrap.servers={}\n{lines}", bootstrap.join(","))?;
         streams.out.flush()?;
         running.wait();
     }

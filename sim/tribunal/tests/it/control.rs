@@ -96,6 +96,43 @@ fn a_reset_leaves_nothing_and_a_mistake_is_refused() {
 }
 
 #[test]
+fn records_are_written_and_read_in_pages() {
+    let cluster = Cluster::start(&[]).expect("a cluster");
+    let post = |path: &str, body: Value| cluster.request("POST", &format!("/v1/topics{path}"), &body);
+    let get = |path: &str| cluster.request("GET", &format!("/v1/topics{path}"), &Value::Null);
+    post("", json!({ "name": "orders", "partitions": 3, "config": { "retention.ms": -1 } }))
+        .expect("created");
+    let many = vec![json!({ "value": "text", "partition": 0 }); 10_000];
+    post("/orders/records", json!({ "records": many })).expect("written");
+    let last = json!({ "key": { "base64": "/wA=" }, "value": null, "headers": [["a", "b"], ["a", null]], "partition": 2 });
+    let written = post("/orders/records", json!({ "records": [last] })).expect("written");
+    assert_eq!(written, json!({ "records": [{ "partition": 2, "offset": 0 }] }));
+
+    let page = get("/orders/records").expect("a page");
+    assert_eq!((&page["records"][9999]["value"], &page["next"]), (&json!("text"), &json!("2-0")));
+    let page = get("/orders/records?from=2-0").expect("a page");
+    assert!(
+        ["key", "value", "headers"].iter().all(|key| page["records"][0][key] == last[key])
+            && page["next"].is_null()
+    );
+
+    for (refused, says) in [
+        (post("", json!({ "name": "orders" })), "TOPIC_ALREADY_EXISTS"),
+        (post("", json!({ "name": "other", "partition": 1 })), "unknown key `partition`"),
+        (
+            post("/orders/records", json!({ "records": [{ "value": 1 }] })),
+            "record 0: `value` must be a string",
+        ),
+        (post("/orders/records", json!({ "records": [{ "partition": 3 }] })), "its last partition is 2"),
+        (get("/orders/records?from=x"), "from=PARTITION-OFFSET"),
+        (get("/other/records"), "there is no topic other"),
+    ] {
+        let problem = refused.expect_err(says).to_string();
+        assert!(problem.contains(says), "{problem}");
+    }
+}
+
+#[test]
 fn the_port_refuses_web_pages_and_the_server_ends_with_its_input() {
     let temporary = tempfile::tempdir().expect("a folder");
     let mut command = Command::new(env!("CARGO_BIN_EXE_tribunal"));

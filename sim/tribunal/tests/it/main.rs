@@ -29,6 +29,7 @@ mod settings_files;
 mod shards;
 mod shrink;
 mod story;
+mod stage;
 mod streams;
 mod swarm;
 mod terminal;

@@ -1,5 +1,6 @@
 """A Kafka cluster that tests can inject faults into. docs/control-port.md describes faults and expressions."""
 
+import base64
 import json
 import os
 import subprocess
@@ -7,8 +8,9 @@ import sys
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +21,37 @@ _HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 class TribunalError(AssertionError):
     """A request was refused, a condition did not come true, or a trial did not hold."""
+
+
+type Content = str | bytes | dict[str, Any] | list[Any] | None
+
+
+@dataclass(frozen=True)
+class Record:
+    """A committed record. What is valid UTF-8 is a `str`, unless it was read with `raw`."""
+
+    partition: int
+    offset: int
+    timestamp: int
+    key: str | bytes | None
+    value: str | bytes | None
+    headers: list[tuple[str, str | bytes | None]]
+
+    def json(self) -> Any:
+        """The value, read as JSON. A tombstone is `None`."""
+        return None if self.value is None else json.loads(self.value)
+
+
+def _encoded(content: Content) -> Any:
+    if isinstance(content, bytes):
+        return {"base64": base64.b64encode(content).decode()}
+    return json.dumps(content) if isinstance(content, dict | list) else content
+
+
+def _decoded(content: str | dict[str, str] | None, raw: bool) -> str | bytes | None:
+    if isinstance(content, dict):
+        return base64.b64decode(content["base64"])
+    return content.encode() if raw and content is not None else content
 
 
 class Cluster:
@@ -34,9 +67,13 @@ class Cluster:
             raise TribunalError("the cluster did not start; its message is on stderr")
         self.bootstrap_servers: str = ready.partition("=")[2].strip()
         self.control: str = control.partition(" ")[2].strip()
-        self.secure_directory: Path | None = None
-        if self._process.stdout and any(option.partition("=")[0] == "--secure" for option in options):
-            self.secure_directory = Path(self._process.stdout.readline().partition(" ")[2].rstrip("\n"))
+        # Each of these options adds a line.
+        count = sum(option.partition("=")[0] in ("--secure", "--metrics", "--registry", "--depends") for option in options)
+        lines = [self._process.stdout.readline().rstrip("\n").split(": ", 1) for _ in range(count) if self._process.stdout]
+        told = dict(lines)
+        self.secure_directory: Path | None = Path(told["secure"]) if "secure" in told else None
+        self.registry: str | None = told.get("registry")
+        self.dependencies: dict[str, str] = dict(text.split("=", 1) for name, text in lines if name == "depends")
 
     def client_settings(self, user: str = "app") -> dict[str, str]:
         """What confluent-kafka needs to connect. With `--secure`, it logs in as `app` or `admin`."""
@@ -60,6 +97,32 @@ class Cluster:
     def state(self) -> Any:
         """Brokers, partitions and groups."""
         return self._call("GET", "state")
+
+    def create_topic(self, name: str, partitions: int | None = None, config: Mapping[str, str | int | bool] | None = None) -> None:
+        """Creates a topic, and waits until its partitions have leaders."""
+        self._call("POST", "topics", {"name": name, "config": dict(config or {}), **({} if partitions is None else {"partitions": partitions})})
+
+    def produce(
+        self, topic: str, value: Content, *, key: Content = None, headers: Mapping[str, Content] | None = None, partition: int | None = None
+    ) -> tuple[int, int]:
+        """Writes a record, and returns its partition and offset. A `dict` or `list` is written as JSON. It creates the topic if need be."""
+        pairs = [(name, _encoded(content)) for name, content in (headers or {}).items()]
+        record = {"key": _encoded(key), "value": _encoded(value), "headers": pairs, "partition": partition}
+        [place] = self._call("POST", f"topics/{urllib.parse.quote(topic, safe='')}/records", {"records": [record]})["records"]
+        return place["partition"], place["offset"]
+
+    def records(self, topic: str, *, raw: bool = False) -> list[Record]:
+        """All committed records of a topic, by partition and offset. With `raw`, keys and values are always `bytes`."""
+        records: list[Record] = []
+        place = "0-0"
+        while place:
+            page = self._call("GET", f"topics/{urllib.parse.quote(topic, safe='')}/records?from={place}")
+            for one in page["records"]:
+                key, value = _decoded(one["key"], raw), _decoded(one["value"], raw)
+                headers = [(name, _decoded(content, raw)) for name, content in one["headers"]]
+                records.append(Record(one["partition"], one["offset"], one["timestamp"], key, value, headers))
+            place = page["next"]
+        return records
 
     def inject(self, action: str, **keys: Any) -> Any:
         """Begins a fault. Write `side-a` as `side_a`, and `for` as `for_`."""

@@ -17,6 +17,7 @@ use tribunal_stage::{Entry, Fact, Stage};
 use super::fault::{condition, injection};
 use super::firing::Firing;
 use super::keys::Keys;
+use super::topics;
 use super::world::World;
 
 const WAIT_DEFAULT: Duration = Duration::from_secs(30);
@@ -24,7 +25,7 @@ const WAIT_DEFAULT: Duration = Duration::from_secs(30);
 pub const FAULTS_MAX: usize = 1000;
 /// The most events or commits in one response.
 pub const ENTRIES_MAX: usize = 10_000;
-const ROUTES: &str = "GET /v1/state, POST /v1/faults, GET and DELETE /v1/faults[/ID], POST /v1/wait, GET /v1/groups/GROUP/commits, GET /v1/events and POST /v1/reset";
+const ROUTES: &str = "GET /v1/state, POST /v1/faults, GET and DELETE /v1/faults[/ID], POST /v1/wait, GET /v1/groups/GROUP/commits, GET /v1/events, POST /v1/topics, GET and POST /v1/topics/NAME/records, and POST /v1/reset";
 
 /// The control port of a stage, without HTTP.
 pub struct Control {
@@ -83,6 +84,9 @@ impl Control {
                     |fact| matches!(fact, Fact::Commit { group, .. } if *group == id),
                 )
             }
+            ("POST", ["topics"]) => async { topics::create(&self.stage, keys(&call.body)?).await }.await,
+            ("POST", ["topics", name, "records"]) => topics::write(&self.stage, name, &call.body).await,
+            ("GET", ["topics", name, "records"]) => topics::read(&self.stage, name, query).await,
             ("POST", ["reset"]) => Ok(self.reset().await),
             _ => Ok(problem(404, &format!("there is no such request; there are {ROUTES}"))),
         };

@@ -9,6 +9,7 @@ mod file;
 mod firing;
 mod keys;
 mod schedule;
+mod topics;
 mod world;
 
 pub use control::{Control, ENTRIES_MAX, FAULTS_MAX};
@@ -16,3 +17,4 @@ pub use fault::{BURST_MAX, PARTITIONS_MAX};
 pub use file::{INSTANCES_MAX, InputTable, STANDARD, TrialFile};
 pub use keys::told;
 pub use schedule::play;
+pub use topics::{PAGE_BYTES_MAX, PAGE_RECORDS_MAX, TOPIC_TIME_MAX};
