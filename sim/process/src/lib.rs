@@ -4,6 +4,7 @@
 
 use std::fs;
 use std::io::{self, Write as _};
+use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -81,19 +82,27 @@ impl Group {
         false
     }
 
+    /// The directories of its processes in `/proc`, without those that have ended and not been waited for.
+    #[expect(clippy::disallowed_methods, reason = "their order is not used")]
+    fn members(&self) -> impl Iterator<Item = PathBuf> {
+        let is_member = |path: &PathBuf| {
+            let status = fs::read_to_string(path.join("stat")).unwrap_or_default();
+            let mut fields = status.rsplit_once(") ").unwrap_or_default().1.split(' ');
+            fields.next() != Some("Z")
+                && fields.nth(1).and_then(|group| group.parse().ok()) == Some(self.leader.id())
+        };
+        fs::read_dir("/proc").into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_member)
+    }
+
+    /// How many processes it has; 0 if the system does not say.
+    pub fn processes(&self) -> usize {
+        self.members().count()
+    }
+
     /// The longest that one of its threads has waited for a processor; `None` if the system does not say.
     #[expect(clippy::disallowed_methods, reason = "the longest is the same in any order")]
     pub fn waited_for_processor(&self) -> Option<Duration> {
-        let is_member = |entry: &fs::DirEntry| {
-            let status = fs::read_to_string(entry.path().join("stat")).unwrap_or_default();
-            let group = status.rsplit_once(") ").and_then(|(_, rest)| rest.split(' ').nth(2)?.parse().ok());
-            group == Some(self.leader.id())
-        };
-        let threads = fs::read_dir("/proc")
-            .ok()?
-            .flatten()
-            .filter(is_member)
-            .filter_map(|process| fs::read_dir(process.path().join("task")).ok());
+        let threads = self.members().filter_map(|process| fs::read_dir(process.join("task")).ok());
         let waited = |thread: fs::DirEntry| {
             fs::read_to_string(thread.path().join("schedstat")).ok()?.split(' ').nth(1)?.parse().ok()
         };

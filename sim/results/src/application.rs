@@ -63,9 +63,6 @@ pub struct Fault {
     pub action: String,
     /// What it hit.
     pub targets: Vec<String>,
-    /// Whether it hit a broker; of a fault of the network, whether its first side begins with one. It is not stored.
-    #[serde(skip)]
-    pub hits_broker: bool,
     /// When it began, and when it was repaired.
     pub span_ns: Option<(u64, u64)>,
     /// The requests, connections or processes of the application that it affected.
@@ -114,7 +111,7 @@ pub struct Lane {
     pub ends: Vec<(u64, String)>,
 }
 
-/// How many records of an input partition had come how far, over time.
+/// How many records of a partition had come how far, over time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
     /// Such as `orders/0`.
@@ -140,7 +137,7 @@ pub struct ApplicationTrial {
     pub seed: u64,
     /// The gravest of the checks that count.
     pub verdict: Verdict,
-    /// One sentence.
+    /// One sentence; if the promise was kept, also what was not exercised or not judged.
     pub headline: String,
     /// What explains it.
     pub details: Vec<String>,
@@ -156,7 +153,7 @@ pub struct ApplicationTrial {
     pub trace: Vec<(u64, String)>,
     /// Each instance.
     pub instances: Vec<Lane>,
-    /// Each input partition.
+    /// Each partition that the application reads.
     pub partitions: Vec<Progress>,
     /// When it was over.
     pub end_ns: u64,

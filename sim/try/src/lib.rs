@@ -1,26 +1,29 @@
 //! Runs a real Kafka application against a [`Stage`](tribunal_stage::Stage), feeds it, and judges it: what `tribunal try` does
 //! between its faults.
 //!
-//! Every `input` record has a number of its own. `evidence` follows each from its send to its commit, and to the outputs that
-//! contain its number. `matching` learns in a calm phase which outputs an input should have. `progress` decides when the application
-//! has stopped working, and `verdict` and `losses` judge the rest when its processes have ended.
+//! - `setup` says what is tried, and `feed` makes records, each with a number of its own.
+//! - `application` runs the processes.
+//! - `evidence` follows each record from its send to its commits, and to the outputs that contain its number.
+//! - `trial` takes the application through the phases. It learns without faults which outputs a record should have (`matching`), and
+//!   decides when the application has stopped working (`progress`).
+//! - `verdict` judges the rest when the processes have ended.
 //!
 //! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod application;
-mod clients;
+mod command;
 mod evidence;
 pub mod faults;
-mod input;
-mod losses;
+mod feed;
 mod matching;
 mod progress;
-mod report;
+mod setup;
 mod trial;
 mod verdict;
 
-pub use application::Application;
-pub use clients::{COMMAND_MAX, PROCESSED_LIST};
-pub use input::{INPUT_FILE, Input, LINE_BYTES_MAX, RECORDS_MAX};
-pub use trial::{CATCH_UP_MAX, Setup, Trial};
-pub use verdict::Promise;
+pub use application::LOG_BYTES_MAX;
+pub use command::{COMMAND_MAX, COMMAND_OUTPUT};
+pub use evidence::totals::KEYS_MAX;
+pub use feed::{CALL_MAX, CALLS_MAX, INPUT_FILE, Input, LINE_BYTES_MAX, Load, RECORDS_MAX};
+pub use setup::{Hooks, Promise, Service, Setup};
+pub use trial::{CATCH_UP_MAX, Trial};

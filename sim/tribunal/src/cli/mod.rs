@@ -8,7 +8,6 @@
 
 mod alerts;
 mod application;
-mod application_result;
 mod bench;
 mod case;
 mod check;
@@ -119,7 +118,7 @@ enum Command {
     /// Test your broker, producer and consumer properties against common failures
     Trial(new::TrialArguments),
     /// Test your own application: run it against a cluster, inject faults, and judge what it loses
-    Try(application::Arguments),
+    Try(Box<application::Arguments>),
     /// Measure a real cluster: latency, the highest rate, and whether it loses records while brokers restart
     Bench(Box<bench::Arguments>),
     /// Draw random clusters, settings, loads and faults, and shrink what they find

@@ -11,11 +11,14 @@ use tribunal_scenario::request_fault::{APIS, Api};
 use tribunal_scenario::target::Target;
 use tribunal_scenario::units::DurationRange;
 use tribunal_scenario::{expr, units};
+use tribunal_stage::DependencyFault;
 
 use super::keys::{Keys, told};
+use crate::trial::Burst;
 
-const SERVED: [&str; 12] = [
+const SERVED: [&str; 16] = [
     "crash",
+    "isolate-and-crash",
     "restart",
     "pause",
     "replace-disk",
@@ -27,6 +30,9 @@ const SERVED: [&str; 12] = [
     "rebalance",
     "add-partitions",
     "send",
+    "cut",
+    "stall",
+    "expire-credentials",
 ];
 /// The most partitions that a fault gives a topic.
 pub const PARTITIONS_MAX: u32 = 1000;
@@ -73,9 +79,47 @@ pub(super) enum Effect {
     Requests(Requests),
     Rebalance(String),
     AddPartitions(TopicName, u32),
-    /// So many of the next inputs, or else a key and a value.
-    Send(TopicName, Result<u32, (String, String)>),
+    Send(TopicName, Burst),
+    /// A leader of this topic.
+    IsolateAndCrash(TopicName),
+    /// With the name of the dependency, or `each`.
+    Dependency(DependencyFault, String),
+    ExpireCredentials,
 }
+
+impl Effect {
+    /// Whether it ends by itself, without a duration.
+    pub(super) fn is_operation(&self) -> bool {
+        matches!(self, Effect::Rebalance(_) | Effect::AddPartitions(..) | Effect::Send(..))
+    }
+
+    /// Whether clients get an error that no retry is expected to get past.
+    pub(super) fn is_fatal(&self) -> bool {
+        match self {
+            Effect::Requests(Requests { how: OnRequest::Refuse(errors), .. }) => {
+                errors.iter().any(|(_, error)| !error.is_retriable())
+            }
+            other => matches!(other, Effect::ExpireCredentials),
+        }
+    }
+}
+
+/// What a trial must have for a fault to be a part of it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Need {
+    /// An input topic, or a load.
+    Records,
+    Input,
+    Dependency,
+    Login,
+}
+
+const NEEDS: [(&str, Need); 4] = [
+    ("records", Need::Records),
+    ("input", Need::Input),
+    ("dependency", Need::Dependency),
+    ("login", Need::Login),
+];
 
 /// What a fault does when it fires.
 #[derive(Clone, Debug)]
@@ -95,6 +139,7 @@ pub(crate) struct Fault {
     /// Each with its weight.
     pub(super) injections: Vec<(u32, Injection)>,
     pub(super) is_optional: bool,
+    pub(super) needs: Option<Need>,
 }
 
 /// The form of a target that a served cluster does not have.
@@ -246,13 +291,31 @@ fn effect(keys: &mut Keys, action: &str) -> Result<Effect, String> {
         }
         "send" => {
             let topic = topic(keys).and_then(|topic| keys.required("topic", topic))?;
-            match keys.number("records", 1..=BURST_MAX)? {
-                Some(records) => Ok(Effect::Send(topic, Ok(records))),
-                None => {
+            let burst = match (keys.number("records", 1..=BURST_MAX)?, keys.number("repeat", 1..=BURST_MAX)?)
+            {
+                (Some(_), Some(_)) => return Err(keys.problem("repeat", "give either `records` or `repeat`")),
+                (Some(records), None) => Burst::Next(records),
+                (None, Some(records)) => Burst::Repeat(records),
+                (None, None) => {
                     let (key, record) = (keys.text("key")?.unwrap_or_default(), keys.text("record")?);
-                    Ok(Effect::Send(topic, Err((key, keys.required("record", record)?))))
+                    Burst::Record(key, keys.required("record", record)?)
                 }
-            }
+            };
+            Ok(Effect::Send(topic, burst))
+        }
+        "isolate-and-crash" => {
+            topic(keys).and_then(|topic| keys.required("topic", topic)).map(Effect::IsolateAndCrash)
+        }
+        "expire-credentials" => Ok(Effect::ExpireCredentials),
+        "cut" | "stall" => {
+            let name = keys.text("dependency").and_then(|name| keys.required("dependency", name))?;
+            Ok(Effect::Dependency(
+                if action == "cut" { DependencyFault::Cut } else { DependencyFault::Stall },
+                name,
+            ))
+        }
+        "drop-response" if let Some(name) = keys.text("dependency")? => {
+            Ok(Effect::Dependency(DependencyFault::DropResponse, name))
         }
         _ => requests(keys, action).map(Effect::Requests),
     }
@@ -273,8 +336,11 @@ pub(super) fn injection(keys: &mut Keys) -> Result<Injection, String> {
         );
     }
     let effect = effect(keys, action)?;
-    let is_instant = matches!(effect, Effect::Rebalance(_) | Effect::AddPartitions(..) | Effect::Send(..));
-    Ok(Injection { action, effect, duration: if is_instant { None } else { keys.durations("for")? } })
+    Ok(Injection {
+        action,
+        duration: if effect.is_operation() { None } else { keys.durations("for")? },
+        effect,
+    })
 }
 
 /// An expression whose measures a served cluster knows.
@@ -330,7 +396,8 @@ impl Fault {
         };
         let (chance, is_optional) =
             (keys.parsed("chance", units::share)?.unwrap_or(1.0), keys.flag("optional")?);
-        let fault = Fault { name, trigger: trigger(&mut keys)?, chance, injections, is_optional };
+        let needs = keys.choice("needs", &NEEDS)?;
+        let fault = Fault { name, trigger: trigger(&mut keys)?, chance, injections, is_optional, needs };
         keys.finish().map(|()| fault)
     }
 }

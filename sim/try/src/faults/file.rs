@@ -1,10 +1,11 @@
 //! The file of a trial.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use toml::{Table, Value};
-use tribunal_engine::config::nearest::{list, suggest};
+use tribunal_engine::config::nearest::suggest;
 use tribunal_scenario::diagnostic::Lines;
 use tribunal_scenario::plan::Trigger;
 use tribunal_scenario::units;
@@ -12,7 +13,7 @@ use tribunal_serve::ClusterPlan;
 
 use super::fault::Fault;
 use super::keys::Keys;
-use crate::Promise;
+use crate::{Hooks, Promise, Service};
 
 /// What runs without a file.
 pub const STANDARD: &str = include_str!("standard.toml");
@@ -29,10 +30,27 @@ pub struct InputTable {
     pub records: Option<PathBuf>,
     /// The time between two records.
     pub interval: Option<Duration>,
-    /// The field of a record that becomes its key.
+    /// The template of its keys.
     pub key: Option<String>,
+    /// The name and the template of each header.
+    pub headers: Vec<(String, String)>,
+    /// The file with the schema of its values.
+    pub schema: Option<PathBuf>,
+    /// And of its keys.
+    pub key_schema: Option<PathBuf>,
     /// The number of partitions.
     pub partitions: Option<u32>,
+}
+
+/// `[load]`.
+#[derive(Clone, Debug, Default)]
+pub struct LoadTable {
+    /// A shell command, or an HTTP request.
+    pub command: Option<String>,
+    /// The time between two records.
+    pub interval: Option<Duration>,
+    /// Those of the request.
+    pub headers: Vec<(String, String)>,
 }
 
 /// A validated file of `tribunal try`.
@@ -46,10 +64,24 @@ pub struct TrialFile {
     pub brokers: u16,
     /// Each as `KEY=VALUE`.
     pub config: Vec<String>,
-    /// The application's program and arguments.
-    pub command: Vec<String>,
-    /// The number of its processes.
-    pub instances: Option<u32>,
+    /// Whether its faults are repeated for each service, and for each step of a pipeline.
+    pub(crate) is_for_each_service: bool,
+    /// What `[app]` says of the processes. It also applies to each service that says nothing else.
+    pub app: Service,
+    /// Each `[service.NAME]`.
+    pub services: Vec<Service>,
+    /// The name and the address of each dependency.
+    pub dependencies: Vec<(String, String)>,
+    /// What drives an application without inputs.
+    pub load: LoadTable,
+    /// A command that judges its results.
+    pub check: Option<String>,
+    /// Whether its outputs must keep the order of each key.
+    pub is_ordered: bool,
+    /// The topics that every input must reach.
+    pub outputs: Vec<String>,
+    /// The topics in which a record counts as processed.
+    pub dead_letters: Vec<String>,
     /// The delivery guarantee that it must keep.
     pub promise: Option<Promise>,
     /// A command that lists the records that it has processed.
@@ -61,19 +93,42 @@ pub struct TrialFile {
     pub(crate) faults: Vec<Fault>,
 }
 
+fn interval(keys: &mut Keys) -> Result<Option<Duration>, String> {
+    Ok(keys.parsed("rate", units::rate)?.map(units::Rate::interval))
+}
+
 fn input((topic, mut keys): (String, Keys)) -> Result<InputTable, String> {
-    let (records, interval) = (
-        keys.text("records")?.map(PathBuf::from),
-        keys.parsed("rate", units::rate)?.map(units::Rate::interval),
-    );
     let input = InputTable {
         topic,
-        records,
-        interval,
+        records: keys.text("records")?.map(PathBuf::from),
+        interval: interval(&mut keys)?,
         key: keys.text("key")?,
+        headers: keys.pairs("headers")?,
+        schema: keys.text("schema")?.map(PathBuf::from),
+        key_schema: keys.text("key-schema")?.map(PathBuf::from),
         partitions: keys.number("partitions", 1..=1000)?,
     };
     keys.finish().map(|()| input)
+}
+
+/// A command is a list of words, or one line for a shell.
+fn service(name: String, keys: &mut Keys) -> Result<Service, String> {
+    let command = match keys.is_text("command") {
+        true => keys.text("command")?.map(|line| Service::shell(&line)),
+        false => keys.texts("command")?.map(|words| words.into_iter().map(OsString::from).collect()),
+    };
+    let hooks = Hooks {
+        kill: keys.text("kill")?,
+        stop: keys.text("stop")?,
+        pause: keys.text("pause")?,
+        resume: keys.text("resume")?,
+    };
+    Ok(Service {
+        name,
+        command: command.unwrap_or_default(),
+        instances: keys.number("instances", 1..=INSTANCES_MAX)?,
+        hooks,
+    })
 }
 
 impl TrialFile {
@@ -89,11 +144,9 @@ impl TrialFile {
         let mut top = Keys::new(table);
         top.number("format", 1..=1).and_then(|format| top.required("format", format))?;
         let (mut run, mut cluster, mut app) = (top.table("run")?, top.table("cluster")?, top.table("app")?);
-        let promise = |name: String| {
-            let found = Promise::NAMED.iter().find(|(known, _)| *known == name).map(|(_, promise)| *promise);
-            found.ok_or_else(|| {
-                format!("`app.promise`: expected one of {}", list(Promise::NAMED.map(|(name, _)| name)))
-            })
+        let mut load = top.table("load")?;
+        let named = |(name, mut keys): (String, Keys)| {
+            service(name, &mut keys).and_then(|service| keys.finish().map(|()| service))
         };
         let setting = |(name, value): (String, Value)| {
             format!("{name}={}", value.as_str().map_or_else(|| value.to_string(), str::to_owned))
@@ -105,9 +158,20 @@ impl TrialFile {
                 .number("brokers", 1..=ClusterPlan::BROKERS_MAX.into())?
                 .map_or(3, |brokers| brokers as u16),
             config: cluster.table("config")?.into_table().into_iter().map(setting).collect(),
-            command: app.texts("command")?.unwrap_or_default(),
-            instances: app.number("instances", 1..=INSTANCES_MAX)?,
-            promise: app.text("promise")?.map(promise).transpose()?,
+            is_for_each_service: run.flag("each-service")?,
+            app: service(Service::APP.to_owned(), &mut app)?,
+            services: top.named("service")?.into_iter().map(named).collect::<Result<_, _>>()?,
+            dependencies: top.pairs("depends")?,
+            load: LoadTable {
+                command: load.text("command")?,
+                interval: interval(&mut load)?,
+                headers: load.pairs("headers")?,
+            },
+            check: app.text("check")?,
+            is_ordered: app.flag("ordered")?,
+            outputs: app.texts("outputs")?.unwrap_or_default(),
+            dead_letters: app.texts("dead-letters")?.unwrap_or_default(),
+            promise: app.choice("promise", &Promise::NAMED)?,
             processed: app.text("processed")?,
             topics: app.texts("topics")?.unwrap_or_default(),
             inputs: top.named("input")?.into_iter().map(input).collect::<Result<_, _>>()?,
@@ -117,7 +181,7 @@ impl TrialFile {
                 .map(|(name, keys)| Fault::new(name, keys))
                 .collect::<Result<_, _>>()?,
         };
-        [top, run, cluster, app].into_iter().try_for_each(Keys::finish)?;
+        [top, run, cluster, app, load].into_iter().try_for_each(Keys::finish)?;
         file.faults.iter().try_for_each(|fault| file.check_after(fault))?;
         Ok(file)
     }
@@ -146,7 +210,7 @@ mod tests {
 
     #[test]
     fn the_standard_trial_is_a_file() {
-        assert_eq!(TrialFile::parse(STANDARD).expect("valid").faults.len(), 9);
+        assert_eq!(TrialFile::parse(STANDARD).expect("valid").faults.len(), 17);
     }
 
     #[test]

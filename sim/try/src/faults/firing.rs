@@ -13,16 +13,19 @@ use tribunal_stage::{Fact, Hold, NodeState, Party, RequestRule, Treatment, spawn
 
 use super::fault::{Effect, Injection, OnProcess, OnRequest, Requests};
 use super::world::World;
+use crate::trial::Burst;
 
 /// For an action that ends by itself.
 const OPERATION_MAX: Duration = Duration::from_secs(60);
+/// How long a leader is without its followers before it dies. They stay in the ISR for longer.
+const ISOLATED: Duration = Duration::from_millis(1500);
 
 pub(super) struct Firing {
     pub(super) action: &'static str,
     /// Empty if it found nothing to hit.
     pub(super) targets: Vec<String>,
-    /// As in a fault of the result.
-    pub(super) hits_broker: bool,
+    /// Whether an application may stop at it.
+    pub(super) is_fatal: bool,
     pub(super) began: Duration,
     pub(super) ended: Cell<Option<Duration>>,
     /// Why an operation has failed.
@@ -94,7 +97,7 @@ fn on_requests(world: &World, own: &Requests, rng: &mut Rng) -> (Vec<String>, Ho
 }
 
 /// Returns how many things it has changed.
-async fn operate(world: &World, effect: &Effect) -> Result<u64, String> {
+async fn operate(world: &World, name: &str, effect: &Effect) -> Result<u64, String> {
     let (stage, first) = (&world.stage, |name: &TopicName| {
         world.topics(name).into_iter().next().unwrap_or_else(|| name.clone())
     });
@@ -121,13 +124,8 @@ async fn operate(world: &World, effect: &Effect) -> Result<u64, String> {
                 .await
                 .into())
         }
-        (Effect::Send(topic, records), Some(trial)) => Ok(trial
-            .inject(
-                &first(topic),
-                records.as_ref().copied().map_err(|(key, value)| (key.as_str(), value.as_str())),
-            )
-            .await),
-        (Effect::Send(topic, Err((key, value))), None) => {
+        (Effect::Send(topic, burst), Some(trial)) => Ok(trial.inject(name, &first(topic), burst).await),
+        (Effect::Send(topic, Burst::Record(key, value)), None) => {
             if stage.state().partitions_of(topic.as_str()).next().is_none() {
                 // If it exists by now, the record is written all the same.
                 _ = stage.kafka().admin().create_topic(NewTopic::new(topic.as_str(), -1, -1)).await;
@@ -142,7 +140,7 @@ async fn operate(world: &World, effect: &Effect) -> Result<u64, String> {
             producer.close().await;
             sent.map(|_| 1).map_err(|error| format!("cannot write to {topic}: {error}"))
         }
-        _ => Err("only a trial has input records; give `record` instead of `records`".to_owned()),
+        _ => Err("only a trial has input records; give `record` instead of `records` or `repeat`".to_owned()),
     }
 }
 
@@ -154,14 +152,12 @@ impl Firing {
         injection: &Injection,
         rng: &mut Rng,
     ) -> Result<Rc<Firing>, String> {
-        let (stage, mut stopping) = (&world.stage, Vec::new());
+        let (stage, mut parties) = (&world.stage, Vec::new());
         let named =
             |parties: &[Party]| parties.iter().map(|party| world.in_words(*party)).collect::<Vec<_>>();
-        let (mut hits_broker, is_broker) = (false, |party: &Party| matches!(party, Party::Node(_)));
         let mut sides = |[one, other]: &[Vec<_>; 2]| {
             let one = world.resolve(one, &[], rng);
             let other = world.resolve(other, &one, rng);
-            hits_broker = one.first().is_some_and(is_broker) && !other.is_empty();
             let targets = [&one, &other].map(|side| named(side).join(", ")).join(" | ");
             (vec![targets; usize::from(!one.is_empty() && !other.is_empty())], one, other)
         };
@@ -175,9 +171,7 @@ impl Firing {
                 (targets, vec![stage.slow_link(one, other, drawn(*latency, rng))])
             }
             Effect::Process(how, targets) => {
-                let parties = world.resolve(targets, &[], rng);
-                hits_broker = parties.iter().any(is_broker);
-                stopping.extend(parties.iter().filter(|_| *how == OnProcess::Restart));
+                parties = world.resolve(targets, &[], rng);
                 // Clients first: they are refused before anything is done.
                 (
                     named(&parties),
@@ -193,21 +187,33 @@ impl Firing {
                 (targets, vec![hold])
             }
             Effect::Rebalance(group) => (vec![format!("group {}", world.group(group))], Vec::new()),
+            Effect::IsolateAndCrash(topic) => {
+                let leader = world.weakest_leader(topic);
+                parties.extend(leader.map(Party::Node));
+                (named(&parties), leader.map(|leader| stage.cut_followers(leader)).into_iter().collect())
+            }
+            Effect::Dependency(how, name) => {
+                let names = world.dependencies(name)?;
+                let holds = names.iter().map(|name| stage.disturb_dependency(name, *how)).collect();
+                (names.iter().map(|name| format!("dependency {name}")).collect(), holds)
+            }
+            Effect::ExpireCredentials => (vec!["all logins".to_owned()], vec![stage.expire_credentials()]),
+            Effect::Send(..) if world.trial.as_ref().is_some_and(|trial| trial.setup.load.is_some()) => {
+                (vec!["the load".to_owned()], Vec::new())
+            }
             Effect::AddPartitions(topic, _) | Effect::Send(topic, _) => {
                 (world.topics(topic).iter().map(|topic| format!("topic {topic}")).collect(), Vec::new())
             }
         };
-        let is_operation =
-            matches!(injection.effect, Effect::Rebalance(_) | Effect::AddPartitions(..) | Effect::Send(..));
         let firing = Rc::new(Firing {
             action: injection.action,
             targets,
-            hits_broker,
+            is_fatal: injection.effect.is_fatal(),
             began: stage.now(),
             ended: Cell::new(None),
             failure: RefCell::default(),
             must_end: Cell::new(false),
-            is_operation,
+            is_operation: injection.effect.is_operation(),
             holds: RefCell::new(holds),
             affected: Cell::new(0),
         });
@@ -220,7 +226,7 @@ impl Firing {
         let (own, world, name, effect) =
             (Rc::clone(&firing), world.clone(), name.to_owned(), injection.effect.clone());
         spawn(async move {
-            own.act(&world, &effect, &stopping, duration).await;
+            own.act(&world, (&name, &effect), &parties, duration).await;
             own.affected.set(own.affected());
             own.holds.take();
             own.ended.set(Some(world.stage.now()));
@@ -229,10 +235,16 @@ impl Firing {
         Ok(firing)
     }
 
-    async fn act(&self, world: &World, effect: &Effect, stopping: &[Party], duration: Duration) {
+    async fn act(
+        &self,
+        world: &World,
+        (name, effect): (&str, &Effect),
+        parties: &[Party],
+        duration: Duration,
+    ) {
         let stage = &world.stage;
         if self.is_operation {
-            match within(OPERATION_MAX, operate(world, effect))
+            match within(OPERATION_MAX, operate(world, name, effect))
                 .await
                 .unwrap_or_else(|| Err("the cluster did not respond".to_owned()))
             {
@@ -247,7 +259,18 @@ impl Firing {
                 world.trial.as_ref().is_none_or(|trial| !trial.application.is_running(*index))
             }
         };
-        stage.wait(OPERATION_MAX, |_| stopping.iter().all(has_stopped)).await;
+        match (effect, parties) {
+            (Effect::Process(OnProcess::Restart, _), _) => {
+                _ = stage.wait(OPERATION_MAX, |_| parties.iter().all(has_stopped)).await
+            }
+            (Effect::IsolateAndCrash(_), [Party::Node(leader)]) => {
+                stage.wait(ISOLATED, |_| self.must_end.get()).await;
+                // Only the crash reaches clients.
+                let cut = self.holds.replace(vec![stage.crash(*leader)]);
+                drop(cut);
+            }
+            _ => {}
+        }
         // A delay holds its last request for its time.
         let (most, last) = match effect {
             Effect::Requests(Requests { most: Some(most), how: OnRequest::Delay(by), .. }) => {

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use toml::{Table, Value};
-use tribunal_engine::config::nearest::suggest;
+use tribunal_engine::config::nearest::{list, suggest};
 use tribunal_scenario::diagnostic::TextProblem;
 use tribunal_scenario::units;
 use tribunal_scenario::units::DurationRange;
@@ -57,6 +57,10 @@ impl Keys {
         self.typed(key, "a string in quotes", |value| value.as_str().map(str::to_owned))
     }
 
+    pub(super) fn is_text(&self, key: &str) -> bool {
+        self.table.get(key).is_some_and(Value::is_str)
+    }
+
     /// One string, or a list of them.
     pub(super) fn texts(&mut self, key: &'static str) -> Result<Option<Vec<String>>, String> {
         self.typed(key, "a string, or a list of strings", |value| {
@@ -66,6 +70,26 @@ impl Keys {
                 .collect::<Option<Vec<_>>>()
                 .filter(|all| !all.is_empty())
         })
+    }
+
+    /// The value that has this name.
+    pub(super) fn choice<T: Copy>(
+        &mut self,
+        key: &'static str,
+        all: &[(&str, T)],
+    ) -> Result<Option<T>, String> {
+        let expected = format!("one of {}", list(all.iter().map(|(name, _)| *name)));
+        self.typed(key, &expected, |value| {
+            all.iter().find(|(name, _)| value.as_str() == Some(name)).map(|(_, value)| *value)
+        })
+    }
+
+    /// A table of strings.
+    pub(super) fn pairs(&mut self, key: &'static str) -> Result<Vec<(String, String)>, String> {
+        let pair = |(name, value): (&String, &Value)| Some((name.clone(), value.as_str()?.to_owned()));
+        Ok(self
+            .typed(key, "a table of strings", |value| value.as_table()?.iter().map(pair).collect())?
+            .unwrap_or_default())
     }
 
     pub(super) fn flag(&mut self, key: &'static str) -> Result<bool, String> {

@@ -14,7 +14,7 @@ mod world;
 
 pub use control::{Control, ENTRIES_MAX, FAULTS_MAX};
 pub use fault::{BURST_MAX, PARTITIONS_MAX};
-pub use file::{INSTANCES_MAX, InputTable, STANDARD, TrialFile};
+pub use file::{INSTANCES_MAX, InputTable, LoadTable, STANDARD, TrialFile};
 pub use keys::told;
 pub use schedule::play;
 pub use topics::{PAGE_BYTES_MAX, PAGE_RECORDS_MAX, TOPIC_TIME_MAX};

@@ -3,16 +3,17 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use tribunal_engine::config::nearest::suggest;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::rng::Rng;
 use tribunal_scenario::expr::{Facts, Quantity, Value, Window};
 use tribunal_scenario::target::Target;
 use tribunal_stage::{Group, Party, Stage, State};
 
-use crate::Trial;
+use crate::{Service, Trial};
 
 /// The application under trial, or else all clients. In a trial it also stands for the application's group.
-const APP: &str = "app";
+const APP: &str = Service::APP;
 
 #[derive(Clone)]
 pub(super) struct World {
@@ -41,18 +42,73 @@ impl World {
     }
 
     pub(super) fn group(&self, name: &str) -> String {
-        self.trial
-            .as_ref()
-            .filter(|_| name == APP)
-            .and_then(|trial| trial.groups().into_iter().next())
-            .unwrap_or_else(|| name.to_owned())
+        let of_trial = |trial: &Rc<Trial>| {
+            if name == APP {
+                return trial.groups().into_iter().next();
+            }
+            let is_of_service =
+                |instances: &[usize]| instances.iter().any(|instance| trial.setup.service(*instance) == name);
+            let groups = trial
+                .all_groups()
+                .into_iter()
+                .filter(|(id, instances)| id == name || is_of_service(instances));
+            groups.map(|(id, _)| id).max_by_key(|id| id == name)
+        };
+        self.trial.as_ref().and_then(of_trial).unwrap_or_else(|| name.to_owned())
+    }
+
+    /// Those that a name stands for.
+    pub(super) fn dependencies(&self, name: &str) -> Result<Vec<String>, String> {
+        let all = || self.stage.dependencies().iter().map(|dependency| dependency.name.as_str());
+        match (name, &self.trial) {
+            _ if all().next().is_none() => {
+                Err("there is no dependency; add --depends NAME=HOST:PORT".to_owned())
+            }
+            ("each", Some(trial)) => Ok(trial.dependencies()),
+            ("each", None) => Ok(all().map(str::to_owned).collect()),
+            _ if all().any(|known| known == name) => Ok(vec![name.to_owned()]),
+            _ => Err(format!("there is no dependency `{name}`; {}", suggest(name, all()))),
+        }
+    }
+
+    /// A leader of a topic. In a trial it is one that the application writes to, or else any broker that it uses.
+    pub(super) fn weakest_leader(&self, topic: &TopicName) -> Option<NodeId> {
+        let (mut topics, state) = (self.topics(topic), self.stage.state());
+        topics.extend(self.trial.iter().flat_map(|trial| trial.inputs()).cloned());
+        let first =
+            || topics.iter().find_map(|topic| state.leader(state.partitions_of(topic.as_str()).next()?.0));
+        self.trial.as_ref().and_then(|trial| trial.weakest_leader(&topics)).or_else(first)
+    }
+
+    /// `app`, a service, an instance, or those of a group.
+    fn consumers(&self, name: &str) -> Vec<Party> {
+        let Some(trial) = &self.trial else { return if name == APP { self.clients() } else { Vec::new() } };
+        let of_group =
+            trial.all_groups().into_iter().find(|(id, _)| id == name).map(|(_, instances)| instances);
+        let is_meant = |instance: &usize| {
+            let service = trial.setup.service(*instance);
+            let is_member = |members: &Vec<usize>| {
+                members.is_empty() || members.iter().any(|member| trial.setup.service(*member) == service)
+            };
+            match name {
+                APP => trial.round.borrow().instances.contains(instance),
+                _ => {
+                    service == name
+                        || trial.setup.instance_name(*instance) == name
+                        || of_group.as_ref().is_some_and(is_member)
+                }
+            }
+        };
+        (0..self.stage.clients()).filter(is_meant).map(Party::Client).collect()
     }
 
     pub(super) fn in_words(&self, party: Party) -> String {
         match party {
             Party::Node(node) => format!("broker {node}"),
-            Party::Client(_) if self.trial.is_none() => "the clients".to_owned(),
-            Party::Client(instance) => format!("{APP}-{instance}"),
+            Party::Client(instance) => self
+                .trial
+                .as_ref()
+                .map_or_else(|| "the clients".to_owned(), |trial| trial.setup.instance_name(instance)),
         }
     }
 
@@ -103,11 +159,7 @@ impl World {
                 .into_iter()
                 .filter(|party| !taken.contains(party))
                 .collect(),
-            Target::Consumer(name) => {
-                let is_all =
-                    name == APP || self.trial.as_ref().is_some_and(|trial| trial.groups().contains(name));
-                self.clients().into_iter().filter(|party| is_all || self.in_words(*party) == *name).collect()
-            }
+            Target::Consumer(name) => self.consumers(name),
             nodes => self.nodes(nodes, &self.stage.state()).into_iter().map(Party::Node).collect(),
         }
     }

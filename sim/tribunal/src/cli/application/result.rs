@@ -7,11 +7,11 @@ use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use tribunal_results::application::{ApplicationTrial, Verdict};
 use tribunal_sim::campaign::verdict::Exit;
 
-use super::style::{Style, hanging, pad};
-use super::{Streams, files, junit};
+use crate::cli::style::{Style, hanging, pad};
+use crate::cli::{Streams, files, junit};
 
 const FILES: [&str; 3] = ["report.html", "try.json", "junit.xml"];
-const FAULTS_MAX: usize = 20;
+const FAULTS_MAX: usize = 40;
 
 /// Fails before the trial, and not after it, if its files cannot be written.
 pub(super) fn prepare(folder: &Path, junit: Option<&Path>) -> io::Result<()> {

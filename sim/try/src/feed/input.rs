@@ -1,70 +1,21 @@
-//! The records of an input file. Each line is a template, and every record that is made from one has a number of its own.
+//! The records of an input file. Each line is a template.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use serde_json::value::RawValue;
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_engine::id::TopicName;
+use tribunal_registry::Schema;
+
+use super::RECORDS_MAX;
+use super::template::Template;
 
 /// A file with a record on each line.
 pub const INPUT_FILE: FileLimit = FileLimit { kind: "an input file", bytes: 64 << 20, streams: true };
-/// A trial sends no more.
-pub const RECORDS_MAX: usize = 1_000_000;
 /// The longest line of an input file.
 pub const LINE_BYTES_MAX: usize = 900 << 10;
-/// Such a number fits into an `int`, and is unlikely to be in an output by chance.
-const DIGITS: usize = 9;
-const PLACEHOLDERS: [(&str, Piece); 3] =
-    [("${n}", Piece::Number), ("${uuid}", Piece::Uuid), ("${now}", Piece::Now)];
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-enum Piece {
-    Text(Vec<u8>),
-    Number,
-    Uuid,
-    Now,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Template(Vec<Piece>);
-
-impl Template {
-    pub(crate) fn new(mut text: &[u8]) -> Template {
-        let mut pieces = Vec::new();
-        while let Some((byte, rest)) = text.split_first() {
-            match (PLACEHOLDERS.iter().find(|(name, _)| text.starts_with(name.as_bytes())), pieces.last_mut())
-            {
-                (Some((name, piece)), _) => {
-                    pieces.push(piece.clone());
-                    text = &text[name.len()..];
-                    continue;
-                }
-                (None, Some(Piece::Text(last))) => last.push(*byte),
-                (None, _) => pieces.push(Piece::Text(vec![*byte])),
-            }
-            text = rest;
-        }
-        Template(pieces)
-    }
-
-    fn has_number(&self) -> bool {
-        self.0.iter().any(|piece| matches!(piece, Piece::Number | Piece::Uuid))
-    }
-
-    pub(crate) fn fill(&self, number: u32) -> Vec<u8> {
-        let piece = |piece: &Piece| match piece {
-            Piece::Text(text) => text.clone(),
-            Piece::Number => number.to_string().into_bytes(),
-            Piece::Uuid => format!("00000000-0000-4000-8000-abc{number}").into_bytes(),
-            Piece::Now => {
-                SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().to_string().into_bytes()
-            }
-        };
-        self.0.iter().flat_map(piece).collect()
-    }
-}
 
 /// The field of a JSON object that looks like its id: its name, where its value is, and a template for that.
 fn id_field(line: &str) -> Option<(String, Range<usize>, String)> {
@@ -86,8 +37,18 @@ fn id_field(line: &str) -> Option<(String, Range<usize>, String)> {
     with_template.min_by_key(|(name, at, _)| (name != "id", at.start))
 }
 
+/// The first line that is no JSON by itself, if the lines together are.
+fn spread_record(lines: &[(usize, Template)]) -> Option<usize> {
+    let is_json = |text: &[u8]| {
+        serde_json::Deserializer::from_slice(text).into_iter::<&RawValue>().all(|one| one.is_ok())
+    };
+    let first = lines.iter().position(|(_, line)| !is_json(&line.fill(1)))?;
+    let rest: Vec<Vec<u8>> = lines[first..].iter().map(|(_, line)| line.fill(1)).collect();
+    is_json(&rest.join(&b'\n')).then_some(lines[first].0)
+}
+
 /// What is sent to one topic.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct Input {
     /// The topic.
     pub topic: TopicName,
@@ -95,8 +56,14 @@ pub struct Input {
     pub partitions: i32,
     /// From one record to the next.
     pub interval: Duration,
+    /// What its values are encoded with.
+    pub schema: Option<Schema>,
+    /// And its keys.
+    pub key_schema: Option<Schema>,
     pub(crate) key: Template,
-    pub(crate) lines: Vec<Template>,
+    pub(crate) headers: Vec<(String, Template)>,
+    /// Each with its number in the file.
+    pub(crate) lines: Vec<(usize, Template)>,
     /// The fields whose values are replaced with the number.
     pub(crate) id_fields: BTreeSet<String>,
 }
@@ -105,7 +72,7 @@ impl Input {
     /// From the content of a file. `key` is the template of the keys.
     ///
     /// # Errors
-    /// If it has no record, or one that is too large, or is UTF-16, or has JSON that is not UTF-8.
+    /// If it has no record, or one that is too large or has several lines, or is UTF-16, or has JSON that is not UTF-8.
     pub fn new(topic: TopicName, content: &[u8], key: &str) -> Result<Input, String> {
         let (mut lines, mut id_fields) = (Vec::new(), BTreeSet::new());
         // Records are sent as the bytes that they are.
@@ -141,7 +108,12 @@ impl Input {
                 line.splice(at, template.into_bytes());
                 id_fields.insert(name);
             }
-            lines.push(Template::new(&line));
+            lines.push((number, Template::new(&line)));
+        }
+        if let Some(number) = spread_record(&lines) {
+            return Err(format!(
+                "line {number} is only a part of a JSON value; put one record on each line, as `jq -c . FILE` does, or `jq -c '.[]' FILE` for an array"
+            ));
         }
         if lines.is_empty() {
             return Err("it is empty; put one record on each line".to_owned());
@@ -150,22 +122,19 @@ impl Input {
             topic,
             partitions: 4,
             interval: Duration::from_millis(20),
-            key: Template::new(key.as_bytes()),
+            schema: None,
+            key_schema: None,
+            key: Template::with_fields(key),
+            headers: Vec::new(),
             lines,
             id_fields,
         })
     }
-}
 
-/// The number of the first record. It differs between trials, so that what an earlier one has left in a database is not counted.
-pub(crate) fn first_number(random: u64) -> u32 {
-    (100 + u32::try_from(random % 899).unwrap_or(0)) * 1_000_000
-}
-
-/// Everything in a text that can be the number of a record.
-pub(crate) fn numbers(text: &[u8]) -> impl Iterator<Item = u32> {
-    let runs = text.split(|byte| !byte.is_ascii_digit()).filter(|run| run.len() == DIGITS);
-    runs.filter_map(|run| str::from_utf8(run).ok()?.parse().ok())
+    /// Gives every record a header. Its value is a template.
+    pub fn add_header(&mut self, name: &str, value: &str) {
+        self.headers.push((name.to_owned(), Template::with_fields(value)));
+    }
 }
 
 #[cfg(test)]
@@ -174,7 +143,7 @@ mod tests {
 
     fn made(line: &str) -> String {
         let input = Input::new("orders".into(), line.as_bytes(), "").unwrap();
-        String::from_utf8(input.lines[0].fill(123_000_007)).unwrap()
+        String::from_utf8(input.lines[0].1.fill(123_000_007)).unwrap()
     }
 
     #[test]
@@ -203,10 +172,11 @@ mod tests {
     }
 
     #[test]
-    fn a_number_is_found_only_as_a_whole() {
-        assert_eq!(
-            numbers(b"o-123000007,1230000089,abc123000009 12300001").collect::<Vec<_>>(),
-            [123_000_007, 123_000_009]
-        );
+    fn json_over_several_lines_is_refused_and_a_line_that_is_no_json_is_not() {
+        for text in ["{\n  \"id\": ${n}\n}\n", "[\n{\"id\":1},\n{\"id\":2}\n]", "{\"id\":1}\n{\"id\":\n2}"] {
+            let refused = Input::new("orders".into(), text.as_bytes(), "").err().unwrap();
+            assert!(refused.contains("one record on each line"), "{refused}");
+        }
+        assert_eq!(Input::new("orders".into(), b"{\"id\":1}\n{\"id\":\n", "").unwrap().lines.len(), 2);
     }
 }

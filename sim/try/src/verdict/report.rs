@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use tribunal_results::application::{Activity, ApplicationTrial, Lane, Progress};
-use tribunal_results::format::{count, plural};
+use tribunal_results::format::{count, listed, plural};
 
-use crate::evidence::{Record, Sink};
-use crate::verdict::Case;
+use super::Case;
+use crate::evidence::logs::Slot;
 
 /// A line of a chart has at most about so many points.
 const POINTS: u64 = 400;
 
-pub(crate) fn nanos(time: Duration) -> u64 {
+pub(super) fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
 
@@ -25,13 +25,14 @@ impl Case<'_> {
                     (nanos(from), nanos(until.unwrap_or(end).min(end)), activity)
                 };
                 spans.push(span(life.began, None, Activity::Running));
-                let owned = self.evidence.ownerships.iter().filter(|own| life.covers(own.instance, own.from));
+                let owned =
+                    self.evidence.logs.ownerships.iter().filter(|own| life.covers(own.instance, own.from));
                 spans.extend(owned.map(|own| span(own.from, own.until, Activity::Assigned)));
                 spans.extend(life.pauses.iter().map(|(from, until)| span(*from, *until, Activity::Paused)));
                 spans.extend(life.told_to_stop.map(|told| span(told, None, Activity::Stopping)));
                 ends.extend(life.ended.as_ref().map(|(at, how)| (nanos(*at), how.words())));
             }
-            Lane { name: format!("app-{instance}"), spans, ends }
+            Lane { name: self.setup.instance_name(instance), spans, ends }
         };
         (0..self.lives.iter().map(|life| life.instance + 1).max().unwrap_or(0)).map(lane).collect()
     }
@@ -54,25 +55,24 @@ impl Case<'_> {
 
     fn partitions(&self) -> Vec<Progress> {
         let (evidence, missing) = (self.evidence, self.learned.missing(self.evidence));
-        // A record that needs no output in a topic is drawn at its delivery.
-        let processed =
-            |record: &Record| record.written.or_else(|| Some(evidence.slot(record)?.deliveries.last()?.0));
-        let progress = evidence.logs.iter().map(|(partition, log)| {
-            let is_done = |(index, record): &(usize, &Record)| {
-                !missing.contains_key(index) && record.place.as_ref().is_some_and(|(own, _)| own == partition)
+        let progress = evidence.logs.read().filter(|(_, log)| log.end > 0).map(|(partition, log)| {
+            let from = Some(&partition.topic).filter(|topic| !evidence.logs.inputs.contains(*topic));
+            // A record that needs no output in a topic is drawn at its delivery.
+            let processed = |slot: &Slot| {
+                let record = &evidence.records[slot.record?];
+                let next = || self.learned.next(record, from).map(|(sink, _)| sink);
+                let written = next().filter_map(|sink| record.output(sink)?.last_attempt).max();
+                let is_missing =
+                    missing.get(&slot.record?).is_some_and(|lacking| next().any(|sink| sink == lacking));
+                written.or(Some(slot.deliveries.last()?.0)).filter(|_| !is_missing)
             };
-            let done = evidence
-                .records
-                .iter()
-                .enumerate()
-                .filter(is_done)
-                .filter_map(|(_, record)| processed(record));
+            let is_matched = self.learned.usable().any(|(_, found)| found.source.as_ref() == from);
             Progress {
                 partition: partition.to_string(),
                 delivered: self.cumulated(log.slots.iter().filter_map(|slot| slot.first_delivery)),
                 committed: self.thinned(log.commits.iter().map(|(at, offset)| (*at, *offset as u64))),
-                processed: if self.learned.usable().next().is_some() {
-                    self.cumulated(done)
+                processed: if is_matched {
+                    self.cumulated(log.slots.iter().filter_map(processed))
                 } else {
                     Vec::new()
                 },
@@ -82,30 +82,34 @@ impl Case<'_> {
     }
 
     fn notes(&self) -> Vec<String> {
-        let (evidence, inputs) = (self.evidence, plural(self.learned.inputs, "input"));
-        let mut notes: Vec<String> = evidence
-            .groups
-            .iter()
-            .map(|group| format!("The application reads as the group {group}."))
+        let (evidence, queues) = (self.evidence, self.learned.dead_letter_queues(self.evidence));
+        let groups = evidence.logs.groups.iter();
+        let mut notes: Vec<String> = groups
+            .map(|(id, group)| format!("The application reads {} as the group {id}.", listed(&group.topics)))
             .collect();
-        notes.extend(self.learned.sinks.iter().map(|(sink, found)| match (found.is_usable, found.matched) {
-            (true, matched) => format!("In the calm phase, {} of {inputs} were found in {sink} by their numbers.", count(matched)),
-            (false, 0) => format!("In the calm phase, {sink} had {}, but none with the number of an input.", plural(found.written, "record")),
-            (false, matched) => format!("In the calm phase, only {} of {inputs} were found in {sink}, and their lines do not decide which. It is not used.", count(matched)),
+        notes.extend(self.learned.sinks.iter().filter(|_| evidence.writes.is_none()).map(|(sink, found)| {
+            let (matched, inputs) = (count(found.matched), plural(found.inputs, "input"));
+            match (found.is_usable, found.matched) {
+                (true, _) => format!("Without faults, {matched} of {inputs} were found in {sink} by their numbers."),
+                (false, 0) => format!("Without faults, {sink} got {}, but none with the number of an input.", plural(found.written, "record")),
+                (false, _) => format!("Without faults, only {matched} of {inputs} were found in {sink}, and their lines do not decide which."),
+            }
         }));
-        let late = evidence
-            .written
-            .iter()
-            .filter(|(sink, _)| !self.learned.sinks.contains_key(sink) && **sink != Sink::Listed);
-        notes.extend(late.map(|(sink, written)| {
-            format!(
-                "After the calm phase, it wrote {} to {sink}. Their inputs count as processed.",
-                plural(*written, "record")
-            )
+        let set_aside =
+            evidence.written.iter().filter(|(sink, _)| queues.contains(sink) && evidence.writes.is_none());
+        notes.extend(set_aside.map(|(sink, written)| {
+            format!("It wrote {} to {sink}, which is taken for a dead letter queue. Their inputs count as processed.", plural(*written, "record"))
         }));
-        let weak = evidence.outputs.iter().filter(|(_, acks)| **acks >= 0);
-        notes.extend(weak.map(|(topic, acks)| {
-            format!("It writes to {topic} with acks={acks}, so the crash of a leader can lose outputs.")
+        let early =
+            evidence.records.iter().filter(|record| evidence.is_before_its_reader(record)).count() as u64;
+        notes.extend((early > 0).then(|| {
+            format!("A group first started at the end of a topic of the application, after {}. Those are not judged from there on.", plural(early, "record"))
+        }));
+        notes.extend(evidence.targets.iter().filter_map(|(topic, target)| {
+            Some(format!(
+                "It writes to {topic} with acks={}, so the crash of a leader can lose outputs.",
+                target.weak_acks?
+            ))
         }));
         notes
     }
@@ -117,7 +121,7 @@ impl Case<'_> {
         ApplicationTrial {
             format: 1,
             name: name.to_owned(),
-            promise: self.promise.name().to_owned(),
+            promise: self.setup.promise.name().to_owned(),
             seed,
             verdict,
             headline,
