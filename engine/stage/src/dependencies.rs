@@ -12,8 +12,8 @@ use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tribunal_engine::id::Endpoint;
 
 use crate::held::Hits;
-use crate::stage::Shared;
-use crate::{Hold, Stage, within};
+use crate::stage::{Shared, TICK};
+use crate::{Hold, Stage, sleep, within};
 
 /// The most dependencies of a stage.
 pub const DEPENDENCIES_MAX: usize = 16;
@@ -39,7 +39,7 @@ pub struct Dependency {
 pub enum DependencyFault {
     /// They are closed, and so are new ones.
     Cut,
-    /// Their bytes are held in both directions.
+    /// Their bytes are held in both directions. Those of a client that closes its end meanwhile are dropped.
     Stall,
     /// Requests pass, and a connection is closed in place of what comes back.
     DropResponse,
@@ -128,7 +128,14 @@ impl Shared {
             loop {
                 chunk.clear();
                 source.read_buf(&mut chunk).await?;
-                self.disturbed.until(|| !is_hit(DependencyFault::Stall)).await;
+                while !chunk.is_empty() && is_hit(DependencyFault::Stall) {
+                    // What a killed process has sent must not arrive after all.
+                    if chunk.len() >= CHUNK_BYTES || is_response {
+                        sleep(TICK).await;
+                    } else if within(TICK, source.read_buf(&mut chunk)).await.transpose()? == Some(0) {
+                        return Err(io::ErrorKind::ConnectionAborted.into());
+                    }
+                }
                 if chunk.is_empty() {
                     return sink.shutdown().await;
                 }

@@ -197,11 +197,7 @@ impl Learned {
     fn lacks<'l>(&'l self, evidence: &'l Evidence) -> impl Iterator<Item = (usize, &'l Sink, bool)> {
         let (queues, mut sinks) = (self.dead_letter_queues(evidence), self.usable().collect::<Vec<_>>());
         sinks.sort_by_key(|(sink, _)| self.depth(sink));
-        let productive: BTreeSet<(Option<Line>, &Sink)> = evidence
-            .records
-            .iter()
-            .flat_map(|record| record.sinks().map(|sink| (record.line, sink)))
-            .collect();
+        let productive = evidence.productive();
         let mut all = Vec::new();
         for (index, record) in evidence.records.iter().enumerate() {
             let Some(line) =

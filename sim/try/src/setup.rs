@@ -149,6 +149,13 @@ impl Setup {
         self.instances().nth(instance).map_or(Service::APP, |(service, _)| &service.name)
     }
 
+    pub(crate) fn instances_of(&self, service: &str) -> impl Iterator<Item = usize> {
+        self.instances()
+            .enumerate()
+            .filter(move |(_, (own, _))| own.name == service)
+            .map(|(instance, _)| instance)
+    }
+
     /// Such as `app-0`.
     pub(crate) fn instance_name(&self, instance: usize) -> String {
         let named =

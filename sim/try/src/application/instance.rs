@@ -14,6 +14,8 @@ use crate::setup::Service;
 const RESTART: Duration = Duration::from_secs(1);
 /// A process that was killed or paused sends no request later.
 const SILENT_AFTER: Duration = Duration::from_secs(2);
+/// A process that has closed its connections exits within this time.
+const EXIT_MAX: Duration = Duration::from_secs(5);
 const COUNT_INTERVAL: Duration = Duration::from_millis(250);
 
 struct Process {
@@ -35,7 +37,7 @@ impl Process {
         }
         let count = self.group.processes();
         self.counted = (now, count);
-        let is_new = count < before && hung_up.is_some_and(|at| at + RESTART > last);
+        let is_new = count < before && hung_up.is_some_and(|at| at + EXIT_MAX > last);
         self.shrunk = self.shrunk.filter(|(_, all)| count < *all).or(is_new.then_some((now, before)));
         self.shrunk.is_some_and(|(at, _)| now > at + RESTART)
     }

@@ -212,6 +212,19 @@ impl Evidence {
         self.targets.iter().filter(|(topic, _)| self.is_output(topic))
     }
 
+    /// Each line with the sinks that a record of it has reached.
+    pub(crate) fn productive(&self) -> BTreeSet<(Option<Line>, &Sink)> {
+        self.records.iter().flat_map(|record| record.sinks().map(|sink| (record.line, sink))).collect()
+    }
+
+    /// Whether an instance has had partitions, or has tried to write.
+    pub(crate) fn is_active(&self, instance: usize) -> bool {
+        let readers = self.logs.groups.values().map(|group| &group.instances);
+        readers
+            .chain(self.targets.values().map(|target| &target.instances))
+            .any(|all| all.contains(&instance))
+    }
+
     pub(crate) fn last_output(&self) -> Duration {
         self.last_outputs.values().copied().max().unwrap_or_default()
     }

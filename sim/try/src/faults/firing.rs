@@ -217,10 +217,11 @@ impl Firing {
             holds: RefCell::new(holds),
             affected: Cell::new(0),
         });
-        let is_brief =
-            matches!(injection.effect, Effect::Process(OnProcess::Restart | OnProcess::ReplaceDisk, _));
+        let is_brief = firing.targets.is_empty()
+            || matches!(injection.effect, Effect::Process(OnProcess::Restart | OnProcess::ReplaceDisk, _));
         let duration = injection
             .duration
+            .filter(|_| !firing.targets.is_empty())
             .map_or(if is_brief { Duration::ZERO } else { Duration::MAX }, |range| range.at(rng.unit()));
         stage.note(Fact::Fault { name: name.to_owned(), is_active: true });
         let (own, world, name, effect) =

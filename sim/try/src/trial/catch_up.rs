@@ -128,7 +128,7 @@ impl Trial {
             let has_resumed =
                 |topic| logs.committers(topic).map(|group| group.last_commit).min() > Some(last_fault);
             // No commit tells when a service without inputs has done all that it will.
-            let outputs_wait = if self.setup.load.is_some() { now.patience } else { OUTPUTS_QUIET };
+            let outputs_wait = if self.setup.load.is_some() { now.patience } else { COMMITS_QUIET };
             self.in_flight.get() == 0
                 && quiet.min(now.at - began) >= least_quiet
                 && (logs.is_all_committed() || quiet > COMMITS_QUIET)

@@ -123,6 +123,7 @@ impl Trial {
                 .map(|dependency| dependency.name.as_str())
                 .collect(),
             revived_after: &self.revived_after.borrow(),
+            with_totals: &self.with_totals.borrow(),
             comparison,
             checked,
             // What a service has confirmed may still be on its way, if the trial has not waited for it.

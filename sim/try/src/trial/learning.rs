@@ -112,11 +112,9 @@ impl Trial {
     /// A consumer that has subscribed to a topic before it was there may look again only after five minutes.
     async fn restart_idle_services(&self) {
         let is_at_work = |instance: &usize| {
-            let (evidence, service) = (self.evidence.borrow(), self.setup.service(*instance));
-            let readers = evidence.logs.groups.values().flat_map(|group| &group.instances);
-            readers
-                .chain(evidence.targets.values().flat_map(|target| &target.instances))
-                .any(|other| self.setup.service(*other) == service)
+            self.setup
+                .instances_of(self.setup.service(*instance))
+                .any(|other| self.evidence.borrow().is_active(other))
         };
         let idle: Vec<usize> = (0..self.stage.clients())
             .filter(|instance| self.setup.services.len() > 1 && !is_at_work(instance))
@@ -219,6 +217,8 @@ impl Trial {
             .writes
             .iter_mut()
             .for_each(|writes| writes.has_equal_records = writes.count(|fate| fate.found > 1) > 0);
+        self.with_totals
+            .replace(self.evidence.borrow().totals.running().into_iter().map(|(topic, _)| topic).collect());
         self.is_calm.set(false);
         Ok(())
     }

@@ -9,6 +9,7 @@ mod sending;
 mod start;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::rc::Rc;
 use std::time::Duration;
@@ -67,7 +68,9 @@ pub struct Trial {
     /// The rate is divided by this, if the application could not keep up in the calm phase.
     slowdown: Cell<u32>,
     /// The faults after which the trial had to restart the application.
-    revived_after: RefCell<Vec<String>>,
+    revived_after: RefCell<BTreeSet<String>>,
+    /// The topics that had running totals in the calm phase.
+    with_totals: RefCell<BTreeSet<TopicName>>,
     trouble: RefCell<Option<Trouble>>,
     /// What has gone wrong on the trial's side.
     failure: RefCell<Option<String>>,
@@ -163,6 +166,7 @@ impl Trial {
             is_calm: Cell::new(true),
             slowdown: Cell::new(1),
             revived_after: RefCell::default(),
+            with_totals: RefCell::default(),
             trouble: RefCell::default(),
             failure: RefCell::default(),
             patience: Cell::new(None),

@@ -40,9 +40,7 @@ impl Trial {
         let (evidence, learned, state, mut rounds) =
             (self.evidence.borrow(), self.learned.borrow(), self.stage.state(), Vec::new());
         for service in &self.setup.services {
-            let instances: Vec<usize> = (0..self.stage.clients())
-                .filter(|instance| self.setup.service(*instance) == service.name)
-                .collect();
+            let instances: Vec<usize> = self.setup.instances_of(&service.name).collect();
             let is_own = |sink: &Sink| {
                 sink.topic().is_some_and(|topic| {
                     instances.iter().any(|instance| evidence.targets[topic].instances.contains(instance))

@@ -1,14 +1,25 @@
 //! What a trial has not exercised or not judged. A check mark covers none of it.
 
+use std::collections::BTreeSet;
+
+use tribunal_engine::id::TopicName;
 use tribunal_results::application::Fault;
 use tribunal_results::format::{listed, plural};
 
 use super::Case;
-use crate::evidence::Sink;
+use crate::evidence::{Record, Sink};
 use crate::setup::Promise;
 
 /// Why a check is not tested although nothing violated it, and what to do.
 pub(super) type Untested = Option<(String, &'static str)>;
+
+/// A sentence about these names, if there are any.
+fn about(
+    names: impl IntoIterator<Item = impl ToString>,
+    sentence: impl FnOnce(String) -> String,
+) -> Option<String> {
+    Some(listed(names)).filter(|names| !names.is_empty()).map(sentence)
+}
 
 impl Case<'_> {
     /// What only makes the application wait, or gives it more to do, cannot break a promise.
@@ -81,128 +92,117 @@ impl Case<'_> {
         sinks.chain(self.checked.iter().map(|_| "the command of --check".to_owned())).collect()
     }
 
-    /// The sentences that follow the headline of a promise that was kept.
-    pub(super) fn gaps(&self) -> Vec<String> {
-        let (evidence, mut gaps) = (self.evidence, Vec::new());
-        let mut say = |names: Vec<String>, sentence: &dyn Fn(String) -> String| {
-            gaps.extend((!names.is_empty()).then(|| sentence(listed(names))))
-        };
-        let has_failed =
-            |name: &str| self.reached().any(|fault| fault.targets.contains(&format!("dependency {name}")));
-        let is_stored = evidence.written.contains_key(&Sink::Listed);
-        let queues = self.learned.dead_letter_queues(evidence);
-
-        let unused = self.dependencies.iter().filter(|name| !has_failed(name)).map(ToString::to_string);
-        say(unused.collect(), &|names| format!("Its requests to {names} never failed."));
-        let unproxied = (is_stored && self.dependencies.is_empty()).then(|| Sink::Listed.to_string());
-        say(unproxied.into_iter().collect(), &|list| {
-            format!("Its writes behind {list} never failed: name their server with --depends.")
-        });
-        let smooth = evidence
-            .outputs()
-            .filter(|(topic, target)| !target.has_failed && self.is_judged(&Sink::Topic((*topic).clone())));
-        say(smooth.map(|(topic, _)| topic.to_string()).collect(), &|topics| {
-            format!("Its writes to {topics} never failed.")
-        });
-        let is_killed = |name: &str| {
-            let instances =
-                (0..self.setup.instances().count()).filter(|instance| self.setup.service(*instance) == name);
-            instances.map(|instance| self.setup.instance_name(instance)).any(|own| {
-                self.reached().any(|fault| fault.action == "crash" && fault.targets.contains(&own))
+    /// What no fault has happened to.
+    fn unexercised(&self) -> impl Iterator<Item = String> {
+        let is_hit = |action: Option<&str>, target: String| {
+            self.reached().any(|fault| {
+                action.is_none_or(|action| fault.action == action) && fault.targets.contains(&target)
             })
         };
-        let spared = self
+        let dependencies =
+            self.dependencies.iter().filter(|name| !is_hit(None, format!("dependency {name}")));
+        let list = self
+            .evidence
+            .written
+            .keys()
+            .filter(|sink| **sink == Sink::Listed && self.dependencies.is_empty());
+        let topics = self
+            .evidence
+            .outputs()
+            .filter(|(topic, target)| !target.has_failed && self.is_judged(&Sink::Topic((*topic).clone())));
+        let services = self.setup.services.iter().map(|service| &service.name);
+        let spared = services.filter(|name| {
+            !self.setup.instances_of(name).any(|own| is_hit(Some("crash"), self.setup.instance_name(own)))
+        });
+        let never_killed = |names| match self.setup.services.len() {
+            1 => "It was never killed.".to_owned(),
+            _ => format!("No fault killed {names}."),
+        };
+        let sentences = [
+            about(dependencies, |names| format!("Its requests to {names} never failed.")),
+            about(list, |_| {
+                "Its writes to the database never failed: if that is a server, name it with --depends."
+                    .to_owned()
+            }),
+            about(topics.map(|(topic, _)| topic), |topics| format!("Its writes to {topics} never failed.")),
+            about(spared, never_killed),
+        ];
+        sentences.into_iter().flatten()
+    }
+
+    /// The groups of each topic that has more of them than results that were judged.
+    fn groups_without_results(&self) -> BTreeSet<&String> {
+        let (logs, mut found) = (&self.evidence.logs, BTreeSet::new());
+        let topics: BTreeSet<&TopicName> = logs.read().map(|(partition, _)| &partition.topic).collect();
+        for topic in topics
+            .into_iter()
+            .filter(|topic| logs.inputs.contains(*topic) || self.is_judged(&Sink::Topic((*topic).clone())))
+        {
+            let from = Some(topic).filter(|topic| !logs.inputs.contains(*topic));
+            let matched = self
+                .learned
+                .usable()
+                .filter(|(sink, own)| own.source.as_ref() == from || **sink == Sink::Listed);
+            let has_totals =
+                |topic: &&TopicName| !self.learned.usable().any(|(sink, _)| sink.topic() == Some(topic));
+            if logs.readers(topic).count()
+                > matched.count() + self.comparison.topics.iter().filter(has_totals).count()
+            {
+                found.extend(logs.readers(topic).map(|(id, _)| id));
+            }
+        }
+        found
+    }
+
+    /// What the application has done, and no check has looked at.
+    fn unjudged(&self) -> impl Iterator<Item = String> {
+        let evidence = self.evidence;
+        let sinks = self.learned.sinks.keys().filter(|sink| !self.is_judged(sink));
+        let totals = self
+            .with_totals
+            .difference(&self.comparison.topics)
+            .filter(|topic| self.is_judged(&Sink::Topic((*topic).clone())));
+        let stores = self.dependencies.iter().filter(|_| !evidence.written.contains_key(&Sink::Listed));
+        let idle = self
             .setup
             .services
             .iter()
-            .filter(|service| !is_killed(&service.name))
-            .map(|service| service.name.clone());
-        say(spared.collect(), &|names| {
-            if self.setup.services.len() > 1 {
-                format!("No fault killed {names}.")
-            } else {
-                "It was never killed.".to_owned()
-            }
-        });
-
-        if self.checked.is_none() {
-            let unjudged = evidence.written.keys().filter(|sink| {
-                !self.is_judged(sink) && !queues.contains(sink) && self.learned.sinks.contains_key(sink)
-            });
-            say(unjudged.map(Sink::to_string).collect(), &|sinks| {
-                format!("What it wrote to {sinks} could not be judged.")
-            });
-            let unseen = self.dependencies.iter().filter(|_| !is_stored).map(ToString::to_string);
-            say(unseen.collect(), &|names| {
+            .map(|service| &service.name)
+            .filter(|name| !self.setup.instances_of(name).any(|own| evidence.is_active(own)));
+        let groups = self.groups_without_results();
+        let whose = if groups.len() > 1 { "Not each of the groups" } else { "Nothing of the group" };
+        let sentences = [
+            about(sinks, |sinks| format!("What it wrote to {sinks} could not be judged.")),
+            about(totals, |topics| format!("Its totals in {topics} could not be compared: add --check.")),
+            about(stores, |names| {
                 format!("What it stores in {names} was not checked: add --processed or --check.")
-            });
-            say(self.groups_without_results().into_iter().filter(|_| !is_stored).collect(), &|groups| {
-                format!("No result of the group {groups} was seen.")
-            });
-            let is_active = |instance: &usize| {
-                evidence
-                    .targets
-                    .values()
-                    .map(|target| &target.instances)
-                    .chain(evidence.logs.groups.values().map(|group| &group.instances))
-                    .any(|all| all.contains(instance))
-            };
-            let active: Vec<&str> = (0..self.setup.instances().count())
-                .filter(is_active)
-                .map(|instance| self.setup.service(instance))
-                .collect();
-            let idle =
-                self.setup.services.iter().filter(|service| {
-                    self.setup.services.len() > 1 && !active.contains(&service.name.as_str())
-                });
-            say(idle.map(|service| service.name.clone()).collect(), &|names| {
+            }),
+            about(groups, |groups| format!("{whose} {groups} could be judged: add --processed or --check.")),
+            about(idle.filter(|_| self.setup.services.len() > 1), |names| {
                 format!("The service {names} read and wrote nothing.")
-            });
-        }
-        say(self.revived_after.to_vec(), &|faults| {
-            format!("After the fault {faults}, it had stopped working without exiting, and was restarted.")
-        });
-        for queue in &queues {
-            let is_only_there = |record: &&crate::evidence::Record| {
-                record.line.is_some()
-                    && record.has(queue)
-                    && self.learned.usable().any(|(sink, _)| !record.has(sink))
-            };
-            let records = evidence.records.iter().filter(is_only_there).count() as u64;
-            gaps.extend(
-                (records > 0).then(|| {
-                    format!("{} ended in the dead letter queue {queue}.", plural(records, "record"))
-                }),
-            );
-        }
-        gaps.extend(evidence.writes.iter().map(|_| {
-            "Records that it never tried to write are not known: to judge those, add --load.".to_owned()
-        }));
-        gaps
+            }),
+        ];
+        sentences.into_iter().flatten().filter(|_| self.checked.is_none())
     }
 
-    /// Those that read a topic of the application from which nothing that was judged comes.
-    fn groups_without_results(&self) -> Vec<String> {
-        let (evidence, logs) = (self.evidence, &self.evidence.logs);
-        let has_result = |topic| {
-            self.learned.usable().any(|(_, found)| found.source.as_ref() == Some(topic))
-                || !self.comparison.topics.is_empty()
-        };
-        let is_dead_end = |topic| {
-            self.is_judged(&Sink::Topic(tribunal_engine::id::TopicName::clone(topic))) && !has_result(topic)
-        };
-        let writes = |instance: &usize| {
-            evidence.targets.values().any(|target| {
-                target
-                    .instances
-                    .iter()
-                    .any(|other| self.setup.service(*other) == self.setup.service(*instance))
-            })
-        };
-        let silent = logs.groups.iter().filter(|(_, group)| {
-            group.topics.iter().all(is_dead_end)
-                || !group.instances.is_empty() && !group.instances.iter().any(writes)
+    /// The sentences that follow the headline of a promise that was kept.
+    pub(super) fn gaps(&self) -> Vec<String> {
+        let set_aside = self.learned.dead_letter_queues(self.evidence).into_iter().filter_map(|queue| {
+            let is_only_there = |record: &&Record| {
+                record.line.is_some()
+                    && record.has(&queue)
+                    && self.learned.usable().any(|(sink, _)| !record.has(sink))
+            };
+            let records = self.evidence.records.iter().filter(is_only_there).count() as u64;
+            (records > 0)
+                .then(|| format!("{} ended in the dead letter queue {queue}.", plural(records, "record")))
         });
-        silent.map(|(id, _)| id.clone()).collect()
+        let revived = about(self.revived_after, |faults| {
+            format!("After the fault {faults}, it had stopped working without exiting, and was restarted.")
+        });
+        let unseen = self.evidence.writes.iter().map(|_| {
+            "Records that it never tried to write are not known: to judge those, add --load.".to_owned()
+        });
+        self.unexercised().chain(self.unjudged()).chain(revived).chain(set_aside).chain(unseen).collect()
     }
 }

@@ -17,6 +17,8 @@ enum Cause {
     BeganAtTheEnd,
     NeverFetched,
     NotResumed,
+    /// No record of its line is in this output.
+    Filtered(Sink),
     /// It is in the first, and not in the second.
     OnlyInOne(Sink, Sink),
     CommittedWhileStopping,
@@ -42,6 +44,9 @@ impl Cause {
             Cause::NotResumed => {
                 format!("It had fetched {some} without processing them, and then continued after them.")
             }
+            Cause::Filtered(sink) => format!(
+                "{some} came from lines of the input that never reach {sink}, even without a fault. If it filters them on purpose, leave out --output."
+            ),
             Cause::OnlyInOne(has, lacks) => format!(
                 "It writes to two places, and does not repeat the second write after a failure: {has} has {some} that {lacks} lacks."
             ),
@@ -97,17 +102,23 @@ impl Case<'_> {
             .collect()
     }
 
-    /// The topic of the application that a sink's records come from. For a list, any part of the application can be the writer.
-    fn source(&self, sink: Option<&Sink>) -> Option<&TopicName> {
-        self.learned.sinks.get(sink.filter(|sink| sink.topic().is_some())?)?.source.as_ref()
+    /// The topic of the application from which a record should have come to a sink: a topic for retries that it has got into, or else
+    /// the usual one. For a list, any part of the application can be the writer.
+    fn source<'s>(&'s self, record: &'s Record, sink: Option<&Sink>) -> Option<&'s TopicName> {
+        let detours = record.sinks().filter(|other| {
+            !self.learned.sinks.contains_key(other)
+                && other.topic().is_some_and(|topic| self.evidence.logs.is_read(topic))
+        });
+        let last = detours.max_by_key(|other| record.output(other).and_then(|output| output.first_attempt));
+        last.and_then(Sink::topic)
+            .or_else(|| self.learned.sinks.get(sink.filter(|sink| sink.topic().is_some())?)?.source.as_ref())
     }
 
-    /// In a pipeline, who should have written to these sinks, as the end of a sentence.
-    pub(super) fn steps<'s>(&self, sinks: impl Iterator<Item = &'s Sink>) -> String {
+    /// In a pipeline, who should have written these records to their sinks, as the end of a sentence.
+    pub(super) fn steps<'s>(&self, records: impl Iterator<Item = (&'s usize, &'s Sink)>) -> String {
         let (evidence, has_services) = (self.evidence, self.setup.services.len() > 1);
-        let step = |sink: &Sink| {
-            let (writers, source) =
-                (&evidence.targets.get(sink.topic()?)?.instances, self.source(Some(sink)));
+        let step = |(source, sink): (Option<&TopicName>, &Sink)| {
+            let writers = &evidence.targets.get(sink.topic()?)?.instances;
             let sources: Vec<&TopicName> =
                 source.map_or_else(|| evidence.logs.inputs.iter().collect(), |topic| vec![topic]);
             let groups = sources
@@ -129,10 +140,11 @@ impl Case<'_> {
                 format!("in {who}, between {} and {sink}", listed(sources))
             })
         };
-        let is_pipeline =
-            has_services || self.learned.usable().any(|(sink, _)| self.source(Some(sink)).is_some());
-        let steps: Vec<String> =
-            sinks.filter(|_| is_pipeline).collect::<BTreeSet<_>>().into_iter().filter_map(step).collect();
+        let all: BTreeSet<_> = records
+            .map(|(record, sink)| (self.source(&evidence.records[*record], Some(sink)), sink))
+            .collect();
+        let is_pipeline = has_services || evidence.outputs().any(|(topic, _)| evidence.logs.is_read(topic));
+        let steps: Vec<String> = all.into_iter().filter(|_| is_pipeline).filter_map(step).collect();
         if steps.is_empty() { String::new() } else { format!(", {}", steps.join(", and ")) }
     }
 
@@ -158,8 +170,10 @@ impl Case<'_> {
     }
 
     fn cause(&self, record: &Record, lacking: Option<&Sink>) -> Cause {
-        let (source, output) =
-            (self.source(lacking), lacking.and_then(|sink| record.output(sink)).cloned().unwrap_or_default());
+        let (source, output) = (
+            self.source(record, lacking),
+            lacking.and_then(|sink| record.output(sink)).cloned().unwrap_or_default(),
+        );
         let weak = lacking.and_then(|sink| self.evidence.targets.get(sink.topic()?)?.weak_acks);
         if let Some(acks) = weak.filter(|acks| output.was_acknowledged || *acks == 0) {
             return Cause::WeakAcks(acks);
@@ -207,10 +221,16 @@ impl Case<'_> {
     /// A sentence for each cause, the commonest first, and one on the first record.
     pub(super) fn explain(&self, lost: &BTreeMap<usize, Option<Sink>>) -> Vec<String> {
         let (mut counts, mut attempts) = (BTreeMap::<Cause, u64>::new(), BTreeMap::<u32, u64>::new());
+        let productive = self.evidence.productive();
         for (record, sink) in
             lost.iter().map(|(record, sink)| (&self.evidence.records[*record], sink.as_ref()))
         {
-            *counts.entry(self.cause(record, sink)).or_default() += 1;
+            let filtered = sink.filter(|sink| {
+                !productive.contains(&(record.line, *sink)) && self.evidence.is_delivered(record)
+            });
+            let cause =
+                filtered.map_or_else(|| self.cause(record, sink), |sink| Cause::Filtered(sink.clone()));
+            *counts.entry(cause).or_default() += 1;
             if let Some((count, ..)) = sink.and_then(|sink| record.output(sink)?.denials) {
                 *attempts.entry(count).or_default() += 1;
             }
@@ -219,7 +239,8 @@ impl Case<'_> {
         let mut causes: Vec<(Cause, u64)> = counts.into_iter().collect();
         causes.sort_by_key(|(_, records)| std::cmp::Reverse(*records));
         let first = lost.first_key_value().map(|(first, sink)| {
-            let place = self.evidence.records[*first].places_in(self.source(sink.as_ref())).last();
+            let record = &self.evidence.records[*first];
+            let place = record.places_in(self.source(record, sink.as_ref())).last();
             let place = place.map(|place| format!(" and is at {}", in_words(place))).unwrap_or_default();
             format!("The first has the number {}{place}.", self.evidence.number(*first))
         });
@@ -228,7 +249,8 @@ impl Case<'_> {
 
     /// What happened to a record that was lost.
     pub(super) fn trace(&self, index: usize, lacking: Option<&Sink>) -> Vec<(u64, String)> {
-        let (evidence, record, source) = (self.evidence, &self.evidence.records[index], self.source(lacking));
+        let (evidence, record) = (self.evidence, &self.evidence.records[index]);
+        let source = self.source(record, lacking);
         let (slot, name) = (evidence.slot(record, source).cloned().unwrap_or_default(), |instance| {
             self.setup.instance_name(instance)
         });

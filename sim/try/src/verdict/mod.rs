@@ -8,8 +8,10 @@ mod order;
 mod promise;
 mod report;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use tribunal_engine::id::TopicName;
 use tribunal_results::application::{Check, Fault, Verdict};
 use tribunal_results::format::{listed, plural};
 
@@ -37,7 +39,9 @@ pub(crate) struct Case<'a> {
     pub(crate) faults: &'a [Fault],
     pub(crate) dependencies: Vec<&'a str>,
     /// The faults after which the trial had to restart the application.
-    pub(crate) revived_after: &'a [String],
+    pub(crate) revived_after: &'a BTreeSet<String>,
+    /// The topics that had running totals in the calm phase.
+    pub(crate) with_totals: &'a BTreeSet<TopicName>,
     pub(crate) comparison: Comparison,
     pub(crate) checked: Option<Checked>,
     pub(crate) trouble: Option<Trouble>,

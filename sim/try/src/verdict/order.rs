@@ -50,10 +50,20 @@ impl Case<'_> {
                         "Partitions have no order among each other, so give the outputs the key of their input."
                     }
                 };
+                let number = |place: &Place| {
+                    self.evidence
+                        .logs
+                        .slot(place)
+                        .and_then(|slot| slot.record)
+                        .map(|record| format!(", with the number {}", self.evidence.number(record)))
+                        .unwrap_or_default()
+                };
                 let first = format!(
-                    "The output at {} should follow the one at {}, whose input has the same key. {advice}",
+                    "The output at {}{}, should follow the one at {}{}, whose input has the same key. {advice}",
                     in_words(own),
-                    in_words(before)
+                    number(own),
+                    in_words(before),
+                    number(before)
                 );
                 let text = format!(
                     "The application wrote the outputs of {} out of order.",
@@ -74,6 +84,52 @@ impl Case<'_> {
             .because([
                 "Use a key that repeats, such as --key 'key-${k}', and copy an input's id into its output.",
             ]),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::time::Duration;
+
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+    use tribunal_engine::id::TopicPartition;
+
+    use super::*;
+    use crate::evidence::Evidence;
+
+    /// The records of one key that are out of order, if their outputs are written like this.
+    fn out_of_order(written: &[usize]) -> usize {
+        let records =
+            vec![Record::new(Some((0, 0)), Duration::ZERO); written.iter().max().map_or(0, |last| last + 1)];
+        let mut evidence = Evidence { records, ..Evidence::default() };
+        evidence.targets.entry("out".into()).or_default();
+        for (offset, record) in written.iter().enumerate() {
+            evidence.output(
+                Duration::ZERO,
+                &(TopicPartition::new("out", 0), offset),
+                &BTreeSet::from([*record]),
+            );
+        }
+        early(&evidence.records.iter().collect::<Vec<_>>(), &Sink::Topic("out".into())).len()
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn repeats_after_a_crash_are_in_order_and_a_swap_is_not(lives in prop::collection::vec((1..20usize, 0..20usize), 1..8)) {
+            let (mut written, mut committed) = (Vec::new(), 0);
+            for (processed, uncommitted) in lives {
+                written.extend(committed..committed + processed);
+                committed += processed.saturating_sub(uncommitted);
+            }
+            prop_assert_eq!(out_of_order(&written), 0);
+            let next = written.iter().max().map_or(0, |last| last + 1);
+            written.extend([next + 1, next]);
+            prop_assert_eq!(out_of_order(&written), 1);
         }
     }
 }

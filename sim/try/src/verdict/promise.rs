@@ -90,7 +90,7 @@ impl Case<'_> {
             let text = format!(
                 "The application lost {} of {inputs}{confirmed}{}.",
                 count(records),
-                self.steps(lost.values().flatten())
+                self.steps(lost.iter().filter_map(|(record, sink)| Some((record, sink.as_ref()?))))
             );
             Finding::new(PROCESSED, Broken, text).counted(records).because(self.explain(&lost))
         } else if let Some(low) = &totals.too_low {
@@ -192,21 +192,25 @@ impl Case<'_> {
                         "The first is at {}. After a failure, a group continues at its last commit, so the work since then is done again.",
                         in_words(place)
                     ),
-                    [place, ..] => format!(
-                        "The first is at {}, and was sent twice. Transactions do not help against that.",
-                        in_words(place)
-                    ),
+                    [place, ..] => format!("The first is at {}, and was sent twice.", in_words(place)),
                 };
                 let steps = if self.setup.promise == Promise::AtLeastOnce {
                     String::new()
                 } else {
-                    self.steps(all.values())
+                    self.steps(all.iter())
                 };
                 let text = format!(
                     "The application processed {} of {inputs} more than once{steps}.",
                     count(all.len() as u64)
                 );
-                Finding::new(ONCE, Broken, text).counted(all.len() as u64).because([&why, HOW_TO_DEDUPLICATE])
+                Finding::new(ONCE, Broken, text).counted(all.len() as u64).because([
+                    why.as_str(),
+                    if record.places.len() == 1 {
+                        HOW_TO_DEDUPLICATE
+                    } else {
+                        "Recognize a repeat by its id."
+                    },
+                ])
             }
             (_, Some(high)) => Finding::new(ONCE, Broken, "The application counted records twice.")
                 .because([&high.sentence, HOW_TO_DEDUPLICATE]),
