@@ -106,9 +106,9 @@ def databases():
 
 
 def writes():
-    tried = "tried the write (3|three) times and then committed past"
+    tried = "tried the write 3 times and then committed past"
     yield Trial("attempts right", ORDERS, billing("keeps-trying"), HELD, [KEPT])
-    yield Trial("attempts wrong", ORDERS, billing("gives-up"), BROKEN, [LOST, tried])
+    yield Trial("attempts wrong", ORDERS, billing("gives-up acks=all linger.ms=0"), BROKEN, [LOST, tried])
     yield Trial("acks right", ORDERS, billing("right acks=all"), HELD, [KEPT], actions=["isolate-and-crash"])
     yield Trial("acks wrong", ORDERS, billing("right acks=1"), BROKEN, [LOST, "acks=1"])
     yield Trial("acks not caught", [HERE / "outage.toml", *ORDERS], billing("right acks=1"), NOT_TESTED, ["acks=1"])
@@ -120,15 +120,15 @@ def repeats():
     yield Trial("once right", listed, python("once by-id"), HELD, [KEPT], checks={"no-input-twice": "held"})
     yield Trial("once wrong", listed, python("once never"), BROKEN, twice)
     yield Trial("once repeat right", [HERE / "repeat.toml", *listed], python("once by-id"), HELD, [KEPT])
-    yield Trial("once repeat wrong", [HERE / "repeat.toml", *listed], python("once by-offset"), BROKEN, ["processed 50 of", *twice])
+    yield Trial("once repeat wrong", [HERE / "repeat.toml", *listed], python("once by-offset"), BROKEN, ["processed 50 of", *twice], never="Use transactions")
     yield Trial("once without a repeat", [HERE / "outage.toml", *once], billing("right"), NOT_TESTED, ["twice"])
 
 
 def order():
     ordered, broken = [*ORDERS, "--ordered"], {"keeps-order": "broken", "every-input-processed": "held"}
     yield Trial("order right", ordered, billing("right enable.gapless.guarantee=true"), HELD, [KEPT], checks={"keeps-order": "held"})
-    yield Trial("order wrong", ordered, billing("reorders"), BROKEN, [r"\border\b", r"key-\d+"], checks=broken)
-    yield Trial("order without keys", [HERE / "outage.toml", *ordered], billing("drops-the-key"), BROKEN, ["partitions"], checks=broken)
+    yield Trial("order wrong", ordered, billing("reorders"), BROKEN, ["out of order", "same key"], checks=broken)
+    yield Trial("order without keys", [HERE / "outage.toml", *ordered], billing("drops-the-key"), BROKEN, ["out of order", "give the outputs the key"], checks=broken)
 
 
 def free_ports():
@@ -151,7 +151,7 @@ def producers():
             yield Trial(f"load {how} {name}", options, python(f"api {port} {mode}"), code, words)
     yield Trial("relay right", [], python("relay right"), HELD, [KEPT])
     yield Trial("relay wrong", [], python("relay right acks=1"), BROKEN, [LOST, "acks=1"])
-    yield Trial("relay skips", [], python("relay skips"), UNDECIDED, ["refused", "again"])
+    yield Trial("relay skips", [], python("relay skips"), UNDECIDED, [r"never wrote \d+ of them", "--load"])
 
 
 def aggregates():
@@ -160,7 +160,7 @@ def aggregates():
     yield Trial("aggregate right", once, python("totals right"), HELD, [KEPT])
     yield Trial("aggregate counts twice", once, python("totals counts-twice"), BROKEN, ["counted.* twice"])
     yield Trial("aggregate forgets", once, python("totals forgets"), BROKEN, ["lost its state"])
-    yield Trial("aggregate may hide a loss", ORDERS, python("totals counts-twice"), NOT_TESTED, ["--check"])
+    yield Trial("aggregate may hide a loss", ORDERS, python("totals counts-twice"), NOT_TESTED, ["counted.* twice", "hide the loss"])
     yield Trial("check right", checked, python("totals right"), HELD, [KEPT], checks={"check-passes": "held"})
     yield Trial("check wrong", checked, python("totals counts-twice"), BROKEN, ["the totals differ"], checks={"check-passes": "broken"})
     yield Trial("check fails when calm", [*once, "--check", "echo no such table; false"], python("totals right"), ERROR, ["--check", "no such table"], within=60)

@@ -17,7 +17,11 @@ class Writer:
         """Writes pairs of a key and a value once, and returns those that failed."""
         failed = []
         for key, value in records:
-            self.producer.produce(topic, value, key, on_delivery=lambda error, sent: error and failed.append((sent.key(), sent.value())))
+            try:
+                self.producer.produce(topic, value, key, on_delivery=lambda error, sent: error and failed.append((sent.key(), sent.value())))
+            except KafkaException:
+                # After TOPIC_AUTHORIZATION_FAILED, librdkafka itself refuses records until it has new metadata.
+                failed.append((key, value))
         self.producer.flush()
         return failed
 

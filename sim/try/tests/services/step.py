@@ -20,11 +20,13 @@ def keeps_trying(records):
 
 
 def gives_up(records):
-    failed = pairs(records)
-    for _ in range(3):
-        if not (failed := writer.attempt(sink, failed)):
-            return
-        time.sleep(0.2)
+    """After an error, librdkafka fails records by itself. Single records and new producers let the brokers see all three attempts."""
+    global writer
+    for record in pairs(records):
+        for _ in range(3):
+            if not writer.attempt(sink, [record]):
+                break
+            writer = Writer()
 
 
 def drops_tea(records):
