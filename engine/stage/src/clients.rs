@@ -20,7 +20,7 @@ pub struct ClientState {
     pub wants_group: bool,
     /// Whether a login has succeeded.
     pub has_logged_in: bool,
-    /// When it last closed a connection on which it had been a member of a group, or had got a write refused.
+    /// When it last closed a connection on which it had been a member of a group, or had written.
     pub hung_up: Option<Duration>,
     /// It has connected to their proxies.
     pub dependencies: BTreeSet<String>,

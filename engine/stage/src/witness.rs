@@ -158,8 +158,8 @@ impl<'s> Witness<'s> {
                     let outcome = produced.partitions.iter().find(|one| one.partition == *partition);
                     outcome.filter(|_| self.closed.get().is_none()).map(|one| one.error)
                 });
+                self.is_engaged.set(true);
                 for one in &produced.partitions {
-                    self.is_engaged.update(|is_engaged| is_engaged || one.error.is_error());
                     shared.note(Fact::Wrote {
                         client,
                         partition: self.named(&one.partition),

@@ -20,12 +20,31 @@ pub(crate) struct Match {
     /// Whether the line of an input decides if it is there.
     pub(crate) is_usable: bool,
     is_required: bool,
-    /// The outputs of each input, if that number is constant.
-    each: Option<u32>,
+    /// The outputs of each input of a line, where that number is constant.
+    each: BTreeMap<Line, u32>,
     /// The lines that have none.
     filtered: BTreeSet<Line>,
     /// In a pipeline, the topic of the application from which its records come.
     pub(crate) source: Option<TopicName>,
+}
+
+impl Match {
+    /// Whether the records of one line get different numbers of outputs.
+    pub(crate) fn varies(&self) -> bool {
+        self.each.is_empty()
+    }
+
+    /// Whether a record has fewer outputs than others of its line had.
+    fn lacks(&self, record: &Record, sink: &Sink) -> bool {
+        record.line.is_some_and(|line| {
+            !self.filtered.contains(&line) && record.count(sink) < self.each.get(&line).copied().unwrap_or(1)
+        })
+    }
+
+    /// The most outputs that a record of a line is known to have without faults. For a line that had none then, that of any other.
+    fn most(&self, line: Line) -> Option<u32> {
+        self.each.get(&line).or_else(|| self.each.values().min()).copied()
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -91,8 +110,14 @@ impl Learned {
             let (with, without) = lines.entry(record.line).or_default();
             *(if record.has(sink) { with } else { without }) += 1;
         }
-        let counts: BTreeSet<u32> =
-            calm.iter().map(|record| record.count(sink)).filter(|count| *count > 0).collect();
+        let mut counts: BTreeMap<Line, BTreeSet<u32>> = BTreeMap::new();
+        for (line, record) in
+            calm.iter().filter(|record| record.has(sink)).filter_map(|record| Some((record.line?, record)))
+        {
+            counts.entry(line).or_default().insert(record.count(sink));
+        }
+        // If one line varies, the others may be constant by chance.
+        let is_constant = counts.values().all(|counts| counts.len() == 1);
         let is_required = sink.topic().is_some_and(|topic| self.required.contains(topic));
         Match {
             inputs: calm.len() as u64,
@@ -101,7 +126,11 @@ impl Learned {
             is_usable: !counts.is_empty()
                 && (is_required || lines.values().all(|counts| matches!(counts, (_, 0) | (0, 2..)))),
             is_required,
-            each: counts.first().copied().filter(|_| counts.len() == 1),
+            each: counts
+                .iter()
+                .filter(|_| is_constant)
+                .filter_map(|(line, counts)| Some((*line, *counts.first()?)))
+                .collect(),
             filtered: lines
                 .iter()
                 .filter(|(_, (with, _))| *with == 0 && !is_required)
@@ -200,14 +229,8 @@ impl Learned {
         let productive = evidence.productive();
         let mut all = Vec::new();
         for (index, record) in evidence.records.iter().enumerate() {
-            let Some(line) =
-                record.line.filter(|_| record.is_accepted && !queues.iter().any(|queue| record.has(queue)))
-            else {
-                continue;
-            };
-            for (sink, found) in
-                sinks.iter().filter(|(sink, found)| !record.has(sink) && !found.filtered.contains(&line))
-            {
+            let is_due = record.is_accepted && !queues.iter().any(|queue| record.has(queue));
+            for (sink, found) in sinks.iter().filter(|(sink, found)| is_due && found.lacks(record, sink)) {
                 if found.source.is_none() || !evidence.is_before_its_reader(record) {
                     all.push((index, *sink, found.is_required || productive.contains(&(record.line, sink))));
                 }
@@ -237,9 +260,9 @@ impl Learned {
     /// the calm phase are known to have that many, so of the others the record with the fewest counts.
     pub(crate) fn repeated(&self, evidence: &Evidence) -> Option<BTreeMap<usize, Sink>> {
         let (mut repeated, mut sinks) =
-            (None, self.usable().filter_map(|(sink, found)| Some((sink, found.each?))).collect::<Vec<_>>());
+            (None, self.usable().filter(|(_, found)| !found.varies()).collect::<Vec<_>>());
         sinks.sort_by_key(|(sink, _)| std::cmp::Reverse(self.depth(sink)));
-        for (sink, each) in sinks {
+        for (sink, found) in sinks {
             let counts = || {
                 let records = evidence.records.iter().enumerate().filter(|(_, record)| record.has(sink));
                 records.filter_map(|(index, record)| Some((index, record.line?, record.count(sink))))
@@ -249,7 +272,7 @@ impl Learned {
                 fewest.entry(line).and_modify(|least| *least = count.min(*least)).or_insert(count);
             }
             let more = counts()
-                .filter(|(_, line, count)| *count > each.max(fewest[line]))
+                .filter(|(_, line, count)| Some(*count) > found.most(*line).max(Some(fewest[line])))
                 .map(|(index, ..)| (index, sink.clone()));
             repeated.get_or_insert_with(BTreeMap::new).extend(more);
         }
@@ -259,7 +282,9 @@ impl Learned {
     /// The lines of which every record has more outputs than those of the calm phase.
     pub(crate) fn maybe_repeated(&self, evidence: &Evidence) -> BTreeSet<Line> {
         let has_more = |record: &Record| {
-            self.usable().any(|(sink, found)| found.each.is_some_and(|each| record.count(sink) > each))
+            self.usable().any(|(sink, found)| {
+                record.line.and_then(|line| found.most(line)).is_some_and(|most| record.count(sink) > most)
+            })
         };
         let lines = |more: bool| {
             let records = evidence
@@ -346,6 +371,13 @@ mod tests {
             assert_eq!(learned.missing(&evidence).len(), if is_output { 3 } else { 0 });
             assert_eq!(learned.unknown(&evidence).count(), 0);
         }
+    }
+
+    #[test]
+    fn a_record_with_only_some_of_its_outputs_lacks_the_others() {
+        let (learned, evidence) = after(&[(0, 3), (1, 2), (0, 3), (1, 2)], &[(0, 1), (1, 2), (0, 3), (1, 3)]);
+        assert_eq!(learned.missing(&evidence).into_keys().collect::<Vec<_>>(), [4]);
+        assert_eq!(learned.repeated(&evidence).unwrap().into_keys().collect::<Vec<_>>(), [7]);
     }
 
     #[test]

@@ -201,7 +201,8 @@ impl Progress {
             self.finished.clear();
         }
         self.open.clear();
-        for (partition, log) in logs.read() {
+        for (partition, log) in logs.read().filter(|(partition, _)| !logs.is_only_assigned(&partition.topic))
+        {
             let (from, committers) = (
                 self.finished.entry(partition.clone()).or_default(),
                 logs.committers(&partition.topic).count(),

@@ -30,14 +30,15 @@ struct Process {
 
 impl Process {
     /// A shell that has started several services outlives one of them, whose own supervisor would start it again.
-    fn has_lost_a_client(&mut self, now: Duration, hung_up: Option<Duration>) -> bool {
+    /// `usual` is how many processes it had when it was at work.
+    fn has_lost_a_client(&mut self, now: Duration, usual: usize, hung_up: Option<Duration>) -> bool {
         let (last, before) = self.counted;
         if now < last + COUNT_INTERVAL {
             return false;
         }
         let count = self.group.processes();
         self.counted = (now, count);
-        let is_new = count < before && hung_up.is_some_and(|at| at + EXIT_MAX > last);
+        let is_new = count < before.min(usual) && hung_up.is_some_and(|at| at + EXIT_MAX > last);
         self.shrunk = self.shrunk.filter(|(_, all)| count < *all).or(is_new.then_some((now, before)));
         self.shrunk.is_some_and(|(at, _)| now > at + RESTART)
     }
@@ -49,6 +50,8 @@ pub(super) struct Instance {
     environment: Environment,
     pub(super) log: Log,
     process: Option<Process>,
+    /// At the end of the calm phase, when the helpers of its start have ended.
+    pub(super) usual_processes: usize,
     pub(super) held_down: u32,
     pub(super) held_paused: u32,
     not_before: Duration,
@@ -64,13 +67,14 @@ pub(super) struct Instance {
 impl Instance {
     pub(super) fn new(index: usize, service: Service, environment: Environment, log: Log) -> Instance {
         let (process, hook, ending, silent) = (None, None, None, None);
-        let (held_down, held_paused, not_before, hooks) = Default::default();
+        let (usual_processes, held_down, held_paused, not_before, hooks) = Default::default();
         Instance {
             index,
             service,
             environment,
             log,
             process,
+            usual_processes,
             held_down,
             held_paused,
             not_before,
@@ -186,7 +190,11 @@ impl Instance {
                 (Some(_), Some(_)) if !process.group.signal(None) => Some(End::Stopped),
                 (_, Some(told)) => (now > told + GRACE).then_some(End::StopTimedOut),
                 (None, None) => process
-                    .has_lost_a_client(now, client.hung_up.filter(|at| *at > life.began + COUNT_INTERVAL))
+                    .has_lost_a_client(
+                        now,
+                        self.usual_processes,
+                        client.hung_up.filter(|at| *at > life.began + COUNT_INTERVAL),
+                    )
                     .then(|| End::Exited("one of its processes has ended".to_owned())),
             };
             match (life.pauses.last_mut().filter(|(_, until)| until.is_none()), self.held_paused) {

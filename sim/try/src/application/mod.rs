@@ -8,6 +8,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
+use tribunal_process::Group;
 use tribunal_stage::{Hold, Stage, spawn};
 
 pub(crate) use self::environment::{Environment, VARIABLES};
@@ -113,6 +114,13 @@ impl Application {
             if self.failure.borrow().is_none() {
                 self.failure.replace(watched.and_then(|()| instance.start(self.stage.now(), lives)).err());
             }
+        }
+    }
+
+    /// From now on, an instance that loses one of its processes is started again.
+    pub(crate) fn count_processes(&self) {
+        for instance in self.instances.borrow_mut().iter_mut() {
+            instance.usual_processes = instance.group().map_or(0, Group::processes);
         }
     }
 

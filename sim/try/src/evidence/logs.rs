@@ -144,14 +144,39 @@ impl Logs {
         self.readers(topic).map(|(_, group)| group).filter(|group| !group.offsets.is_empty())
     }
 
+    /// Whether a partition had a committed offset at that time.
+    pub(crate) fn had_offset(&self, partition: &TopicPartition, at: Duration) -> bool {
+        self.partitions
+            .get(partition)
+            .and_then(|log| log.commits.first())
+            .is_some_and(|(first, _)| *first < at)
+    }
+
     pub(crate) fn has_commits(&self) -> bool {
         self.groups.values().any(|group| !group.offsets.is_empty())
     }
 
+    /// Whether it is a topic of the application that a group has been given, and does not work through, such as one with its state.
+    pub(crate) fn is_only_assigned(&self, topic: &TopicName) -> bool {
+        let commits_elsewhere = |group: &Reader| {
+            !group.offsets.is_empty() && group.offsets.keys().all(|partition| partition.topic != *topic)
+        };
+        let is_behind = self
+            .partitions
+            .iter()
+            .any(|(partition, log)| partition.topic == *topic && log.delivered < log.end);
+        !self.inputs.contains(topic)
+            && is_behind
+            && self.readers(topic).all(|(_, group)| commits_elsewhere(group))
+    }
+
     /// Whether every group has committed every record.
     pub(crate) fn is_all_committed(&self) -> bool {
-        self.read()
-            .all(|(_, log)| log.end == 0 || log.committed >= Some(log.end) || log.began_at >= Some(log.end))
+        self.read().all(|(partition, log)| {
+            log.end == 0
+                || log.committed.max(log.began_at) >= Some(log.end)
+                || self.is_only_assigned(&partition.topic)
+        })
     }
 
     pub(super) fn written(&mut self, (partition, offset): &Place, record: Option<usize>) {

@@ -90,6 +90,11 @@ impl Record {
         &mut self.outputs[index].1
     }
 
+    /// How often a write of it has got an error that is not retriable.
+    pub(crate) fn denials(&self) -> u32 {
+        self.outputs.iter().filter_map(|(_, output)| Some(output.denials?.0)).max().unwrap_or(0)
+    }
+
     pub(crate) fn count(&self, sink: &Sink) -> u32 {
         self.output(sink).map_or(0, |output| output.count)
     }
@@ -144,6 +149,8 @@ pub(crate) struct Evidence {
     /// Only for an application that writes by itself.
     pub(crate) writes: Option<Writes>,
     pub(crate) unknown_topics: BTreeSet<TopicName>,
+    /// How often one record has got an error that is not retriable, at most, since the last fault began.
+    pub(crate) most_denials: u32,
     /// The faults that are active, and the last one that has ended.
     pub(crate) active_faults: u32,
     pub(crate) last_fault: Option<(Duration, String)>,
@@ -153,9 +160,9 @@ pub(crate) fn index(offset: Offset) -> usize {
     usize::try_from(offset.0).unwrap_or(0)
 }
 
-/// A topic of Kafka Streams that only holds its state.
+/// A topic that only holds the state of Kafka Streams, or of a library like it.
 fn is_changelog(topic: &TopicName) -> bool {
-    topic.as_str().ends_with("-changelog")
+    topic.as_str().ends_with("-changelog") || topic.as_str().starts_with("changelog__")
 }
 
 impl Evidence {
@@ -276,7 +283,9 @@ impl Evidence {
             output.last_attempt = Some(write.began);
             output.was_acknowledged |= write.error == Some(ErrorCode::None);
             if let Some(error) = write.error.filter(|error| error.is_error() && !error.is_retriable()) {
-                output.denials = Some((output.denials.map_or(1, |(count, ..)| count + 1), at, error));
+                let count = output.denials.map_or(1, |(count, ..)| count + 1);
+                (output.denials, self.most_denials) =
+                    (Some((count, at, error)), self.most_denials.max(count));
             }
         }
     }
@@ -324,7 +333,9 @@ impl Evidence {
                 self.logs.assigned(at, (group, member), instance, &partitions);
             }
             Fact::Left { member, .. } => self.logs.left(at, &member),
-            Fact::Fault { is_active: true, .. } => self.active_faults += 1,
+            Fact::Fault { is_active: true, .. } => {
+                (self.active_faults, self.most_denials) = (self.active_faults + 1, 0);
+            }
             Fact::Fault { name, .. } => {
                 (self.active_faults, self.last_fault) =
                     (self.active_faults.saturating_sub(1), Some((at, name)));

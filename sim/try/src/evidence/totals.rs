@@ -7,6 +7,7 @@ use bytes::Bytes;
 use serde_json::Value;
 use tribunal_engine::id::TopicName;
 
+use super::Line;
 use crate::feed::RECORDS_MAX;
 
 /// With more numbers in the last values of all output keys, totals are not compared.
@@ -32,6 +33,9 @@ pub(crate) struct Series {
 pub(crate) struct Totals {
     pub(crate) fields: BTreeMap<Field, BTreeMap<Bytes, Series>>,
     count: usize,
+    /// For outputs whose keys do not repeat: by the line of their input, the largest number so far, how often it was exceeded, and how
+    /// often not.
+    by_line: BTreeMap<(Field, Line), (f64, u32, u32)>,
 }
 
 /// The length of an array counts as a number.
@@ -70,7 +74,7 @@ impl Totals {
     pub(crate) fn take(
         &mut self,
         topic: &TopicName,
-        key: &Bytes,
+        (key, line): (Option<&Bytes>, Option<Line>),
         (value, decoded): (&[u8], Option<Value>),
         first_number: u32,
     ) {
@@ -86,7 +90,16 @@ impl Totals {
             if self.count > KEYS_MAX {
                 return self.fields.clear();
             }
-            let keys = self.fields.entry((topic.clone(), path)).or_default();
+            let field = (topic.clone(), path);
+            if let Some(line) = line.filter(|_| self.by_line.len() < KEYS_MAX) {
+                let raise = |(largest, rises, others): &mut (f64, u32, u32)| {
+                    *(if number.abs() > *largest { rises } else { others }) += 1;
+                    *largest = largest.max(number.abs());
+                };
+                self.by_line.entry((field.clone(), line)).and_modify(raise).or_insert((number.abs(), 0, 0));
+            }
+            let Some(key) = key else { continue };
+            let keys = self.fields.entry(field).or_default();
             let Some(series) = keys.get_mut(key) else {
                 keys.insert(Bytes::copy_from_slice(key), Series { last: number, ..Series::default() });
                 self.count += 1;
@@ -103,7 +116,21 @@ impl Totals {
         }
     }
 
-    /// The fields that are running totals so far.
+    /// The topics that have running totals so far, whether their keys show that or not.
+    pub(crate) fn growing(&self) -> BTreeSet<TopicName> {
+        let mut all: BTreeMap<&Field, (u32, u32)> = BTreeMap::new();
+        for ((field, _), (_, rises, others)) in &self.by_line {
+            let sum = all.entry(field).or_default();
+            *sum = (sum.0 + rises, sum.1 + others);
+        }
+        let by_line = all
+            .into_iter()
+            .filter(|(_, (rises, others))| *rises >= CHANGES_MIN.max(*others))
+            .map(|((topic, _), _)| topic.clone());
+        by_line.chain(self.running().into_iter().map(|(topic, _)| topic)).collect()
+    }
+
+    /// The fields that are running totals of their keys so far.
     pub(crate) fn running(&self) -> BTreeSet<Field> {
         let is_running = |keys: &BTreeMap<Bytes, Series>| {
             let (rises, falls) =

@@ -128,6 +128,8 @@ pub(super) struct Injection {
     pub(super) effect: Effect,
     /// `None`: until it is ended.
     pub(super) duration: Option<DurationRange>,
+    /// In a trial, it lasts longer until the application has tried a record so often.
+    pub(super) attempts: Option<u32>,
 }
 
 /// `[fault.NAME]`.
@@ -336,10 +338,13 @@ pub(super) fn injection(keys: &mut Keys) -> Result<Injection, String> {
         );
     }
     let effect = effect(keys, action)?;
+    let has_attempts = matches!(effect, Effect::Requests(_) | Effect::Dependency(..));
+    let attempts = if has_attempts { keys.number("attempts", 1..=1000)? } else { None };
     Ok(Injection {
         action,
         duration: if effect.is_operation() { None } else { keys.durations("for")? },
         effect,
+        attempts,
     })
 }
 

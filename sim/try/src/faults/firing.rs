@@ -152,6 +152,9 @@ impl Firing {
         injection: &Injection,
         rng: &mut Rng,
     ) -> Result<Rc<Firing>, String> {
+        if injection.attempts.is_some() && world.trial.is_none() {
+            return Err("only a trial knows the attempts of an application; remove `attempts`".to_owned());
+        }
         let (stage, mut parties) = (&world.stage, Vec::new());
         let named =
             |parties: &[Party]| parties.iter().map(|party| world.in_words(*party)).collect::<Vec<_>>();
@@ -226,8 +229,16 @@ impl Firing {
         stage.note(Fact::Fault { name: name.to_owned(), is_active: true });
         let (own, world, name, effect) =
             (Rc::clone(&firing), world.clone(), name.to_owned(), injection.effect.clone());
+        let attempts = injection.attempts;
         spawn(async move {
             own.act(&world, (&name, &effect), &parties, duration).await;
+            if let Some((trial, attempts)) =
+                world.trial.as_ref().zip(attempts).filter(|_| !own.targets.is_empty())
+            {
+                trial
+                    .await_attempts(attempts, own.began, || (!own.must_end.get()).then(|| own.affected()))
+                    .await;
+            }
             own.affected.set(own.affected());
             own.holds.take();
             own.ended.set(Some(world.stage.now()));
@@ -262,7 +273,7 @@ impl Firing {
         };
         match (effect, parties) {
             (Effect::Process(OnProcess::Restart, _), _) => {
-                _ = stage.wait(OPERATION_MAX, |_| parties.iter().all(has_stopped)).await
+                stage.wait(OPERATION_MAX, |_| parties.iter().all(has_stopped)).await;
             }
             (Effect::IsolateAndCrash(_), [Party::Node(leader)]) => {
                 stage.wait(ISOLATED, |_| self.must_end.get()).await;

@@ -168,6 +168,7 @@ async fn fire(
         }
         sleep(TICK).await;
     }
+    let is_out_of_time = stage.now() - world.began >= duration;
     fired.iter().for_each(|one| one.firing.must_end.set(true));
     stage.wait(Duration::MAX, |_| fired.iter().all(|one| one.recovery.get().is_some())).await;
     let row = |fault: usize| Row {
@@ -190,8 +191,12 @@ async fn fire(
     });
     let never = (0..timers.len()).filter(|fault| timers[*fault].fired == 0);
     Ok(done
-        .chain(
-            never.map(|fault| Row { action: faults[fault].injections[0].1.action.to_owned(), ..row(fault) }),
-        )
+        .chain(never.map(|fault| Row {
+            action: faults[fault].injections[0].1.action.to_owned(),
+            // It may have been due next.
+            optional: faults[fault].is_optional
+                && !(is_out_of_time && matches!(faults[fault].trigger, Trigger::After { .. })),
+            ..row(fault)
+        }))
         .collect())
 }

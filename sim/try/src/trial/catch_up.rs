@@ -7,7 +7,7 @@ use tribunal_results::format::time;
 use tribunal_stage::sleep;
 
 use super::{TICK, Trial};
-use crate::application::GRACE;
+use crate::application::{End, GRACE, Life};
 use crate::evidence::{Record, Sink};
 use crate::progress::{COMMIT_MAX, Now, Trouble};
 
@@ -18,6 +18,8 @@ pub(super) const COMMITS_QUIET: Duration = Duration::from_secs(7);
 const RECOVERY_MAX: Duration = Duration::from_secs(20);
 /// The time that it has to reach the end of its input.
 pub const CATCH_UP_MAX: Duration = Duration::from_secs(180);
+/// How much longer a fault lasts for an application that keeps trying.
+const ATTEMPTS_MAX: Duration = Duration::from_secs(15);
 const LIST_INTERVAL: Duration = Duration::from_secs(1);
 const PROBES_MAX: usize = 1000;
 
@@ -44,6 +46,31 @@ impl Trial {
         );
         self.trouble.borrow_mut().get_or_insert_with(|| Trouble::undecided(sentence, "Lower --rate."));
         false
+    }
+
+    /// Waits as long as the application keeps trying against a fault that began at `began`, until it has tried one record so often.
+    /// `affected` counts all its attempts, and is `None` when the fault must end.
+    pub(crate) async fn await_attempts(
+        &self,
+        attempts: u32,
+        began: Duration,
+        affected: impl Fn() -> Option<u64>,
+    ) {
+        let mut last = (affected(), self.stage.now());
+        let is_over = |_: &_| {
+            let (evidence, now) = (self.evidence.borrow(), self.stage.now());
+            if last.0 != affected() {
+                last = (affected(), now);
+            }
+            // It may take the partitions in turn.
+            let all = u64::from(attempts) * evidence.logs.read().count().max(1) as u64;
+            let has_exited = |life: &Life| matches!(life.ended, Some((at, End::Exited(_))) if at > began);
+            last.0.is_none_or(|count| {
+                count >= all || count > 0 && (attempts == 1 || now > last.1 + OUTPUTS_QUIET)
+            }) || evidence.most_denials >= attempts
+                || self.application.lives.borrow().iter().any(has_exited)
+        };
+        self.stage.wait(ATTEMPTS_MAX, is_over).await;
     }
 
     /// Whether a record that was sent from `first` on has come through, and every group is back.

@@ -78,9 +78,10 @@ impl Trial {
                 false if evidence.written.is_empty() => COMMITS_QUIET,
                 false => OUTPUTS_QUIET,
             };
-            let is_read = evidence.logs.read().all(|(_, log)| {
-                log.delivered >= log.end
-                    || log.committed >= Some(log.end)
+            let is_read = self.progress.borrow().open.iter().all(|place @ (partition, _)| {
+                // A group that has begun at the end of a topic of the application will never get those records.
+                let log = &evidence.logs.partitions[partition];
+                evidence.logs.slot(place).is_some_and(|slot| slot.first_delivery.is_some())
                     || log.was_asked_for_end && log.delivered == 0
             });
             // One that has exited by itself is about to get the same records again.
@@ -217,8 +218,8 @@ impl Trial {
             .writes
             .iter_mut()
             .for_each(|writes| writes.has_equal_records = writes.count(|fate| fate.found > 1) > 0);
-        self.with_totals
-            .replace(self.evidence.borrow().totals.running().into_iter().map(|(topic, _)| topic).collect());
+        self.with_totals.replace(self.evidence.borrow().totals.growing());
+        self.application.count_processes();
         self.is_calm.set(false);
         Ok(())
     }

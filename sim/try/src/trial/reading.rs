@@ -63,16 +63,20 @@ impl Trial {
                 let headers: Vec<Bytes> =
                     record.headers.iter().filter_map(|(_, value)| value.clone()).collect();
                 let Content { numbers, decoded } = Content::new(&self.registry, parts, &headers);
-                evidence.output(
-                    self.stage.now(),
-                    &(record.partition.clone(), index(record.offset)),
-                    &evidence.named(numbers),
-                );
+                let named = evidence.named(numbers);
+                evidence.output(self.stage.now(), &(record.partition.clone(), index(record.offset)), &named);
                 evidence.writes.iter_mut().for_each(|writes| writes.found(topic, parts));
-                if let Some((key, value)) =
-                    record.key.as_ref().zip(record.value.as_deref()).filter(|_| evidence.is_output(topic))
-                {
-                    evidence.totals.take(topic, key, (value, decoded), evidence.first_number);
+                if let Some(value) = record.value.as_deref().filter(|_| evidence.is_output(topic)) {
+                    let line = named
+                        .last()
+                        .and_then(|record| evidence.records[*record].line)
+                        .filter(|_| self.is_calm.get());
+                    evidence.totals.take(
+                        topic,
+                        (record.key.as_ref(), line),
+                        (value, decoded),
+                        evidence.first_number,
+                    );
                 }
             }
         }

@@ -65,7 +65,7 @@ impl Trial {
                         .acknowledged(record, (written.partition, index(written.offset.unwrap_or_default())));
                 }
                 Err(error) => {
-                    _ = trial.failure.replace(Some(format!("an input could not be written: {error}")))
+                    trial.failure.replace(Some(format!("an input could not be written: {error}")));
                 }
             }
             trial.in_flight.update(|count| count - 1);

@@ -104,7 +104,12 @@ mod tests {
         let mut totals = Totals::default();
         let totals = [0..10, 10..110, 110..210, 210..310].map(|records| {
             for (key, value) in records.map(&mut output) {
-                totals.take(&"out".into(), &key.to_string().into(), (value.as_bytes(), None), 500_000_000);
+                totals.take(
+                    &"out".into(),
+                    (Some(&key.to_string().into()), None),
+                    (value.as_bytes(), None),
+                    500_000_000,
+                );
             }
             totals.clone()
         });

@@ -91,6 +91,14 @@ impl Case<'_> {
                 name,
                 Verdict::NotTested,
                 format!("These faults did not reach the application: {}.", missed.join(", ")),
+            )
+            .because(
+                self.faults.iter().find(|fault| !fault.optional && fault.span_ns.is_none()).map(|fault| {
+                    format!(
+                        "The fault {} did not fire. Check its trigger, or raise `duration` in [run].",
+                        fault.name
+                    )
+                }),
             ),
         }
     }

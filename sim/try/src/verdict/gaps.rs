@@ -7,8 +7,12 @@ use tribunal_results::application::Fault;
 use tribunal_results::format::{listed, plural};
 
 use super::Case;
+use crate::application::End;
 use crate::evidence::{Record, Sink};
 use crate::setup::Promise;
+
+/// Spring's default error handler gives up after so many.
+const USUAL_ATTEMPTS: u32 = 10;
 
 /// Why a check is not tested although nothing violated it, and what to do.
 pub(super) type Untested = Option<(String, &'static str)>;
@@ -114,6 +118,15 @@ impl Case<'_> {
         let spared = services.filter(|name| {
             !self.setup.instances_of(name).any(|own| is_hit(Some("crash"), self.setup.instance_name(own)))
         });
+        // One that exits at an error does not give up silently after some attempts.
+        let has_exited = self.lives.iter().any(|life| matches!(life.ended, Some((_, End::Exited(_)))));
+        let attempts = self
+            .evidence
+            .records
+            .iter()
+            .map(Record::denials)
+            .max()
+            .filter(|most| !has_exited && (2..=USUAL_ATTEMPTS).contains(most));
         let never_killed = |names| match self.setup.services.len() {
             1 => "It was never killed.".to_owned(),
             _ => format!("No fault killed {names}."),
@@ -126,6 +139,7 @@ impl Case<'_> {
             }),
             about(topics.map(|(topic, _)| topic), |topics| format!("Its writes to {topics} never failed.")),
             about(spared, never_killed),
+            about(attempts, |most| format!("No write was denied more than {most} times in a row.")),
         ];
         sentences.into_iter().flatten()
     }
@@ -162,6 +176,7 @@ impl Case<'_> {
             .with_totals
             .difference(&self.comparison.topics)
             .filter(|topic| self.is_judged(&Sink::Topic((*topic).clone())));
+        let varying = self.learned.usable().filter(|(_, found)| found.varies()).map(|(sink, _)| sink);
         let stores = self.dependencies.iter().filter(|_| !evidence.written.contains_key(&Sink::Listed));
         let idle = self
             .setup
@@ -173,6 +188,9 @@ impl Case<'_> {
         let whose = if groups.len() > 1 { "Not each of the groups" } else { "Nothing of the group" };
         let sentences = [
             about(sinks, |sinks| format!("What it wrote to {sinks} could not be judged.")),
+            about(varying, |sinks| {
+                format!("Inputs have different numbers of outputs in {sinks}, so one was taken for enough.")
+            }),
             about(totals, |topics| format!("Its totals in {topics} could not be compared: add --check.")),
             about(stores, |names| {
                 format!("What it stores in {names} was not checked: add --processed or --check.")

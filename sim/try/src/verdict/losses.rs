@@ -15,7 +15,11 @@ use crate::evidence::{Record, Sink};
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Cause {
     BeganAtTheEnd,
+    IgnoredItsOffset,
+    NewGroup,
     NeverFetched,
+    /// It has fewer outputs there than others of its line.
+    OnlySome(Sink),
     NotResumed,
     /// No record of its line is in this output.
     Filtered(Sink),
@@ -39,6 +43,15 @@ impl Cause {
         match self {
             Cause::BeganAtTheEnd => format!(
                 "It never fetched {some}: without a committed offset, it began at the end of the partition (auto.offset.reset=latest)."
+            ),
+            Cause::IgnoredItsOffset => format!(
+                "It never fetched {some}: it began at the end of the partition, although its group had committed an offset."
+            ),
+            Cause::OnlySome(sink) => format!(
+                "It committed past {some} that got only some of their outputs in {sink}. It must commit after the last write."
+            ),
+            Cause::NewGroup => format!(
+                "It skipped {some}: it uses a new group id at each start, and so begins at the end of the partition."
             ),
             Cause::NeverFetched => format!("It never fetched {some}, but continued after them."),
             Cause::NotResumed => {
@@ -182,17 +195,27 @@ impl Case<'_> {
         else {
             return Cause::ConfirmedEarly;
         };
+        let (logs, topic) = (&self.evidence.logs, &place.0.topic);
+        let (was_asked_for_end, groups) = (
+            logs.partitions[&place.0].was_asked_for_end,
+            logs.groups.values().filter(|group| group.topics.contains(topic)).count(),
+        );
+        if was_asked_for_end && output.first_attempt.is_none() && groups > logs.readers(topic).count() {
+            return Cause::NewGroup;
+        }
         let (Some(lacking), Some((delivered, instance))) = (lacking, slot.deliveries.last().copied()) else {
-            return if self.evidence.logs.partitions[&place.0].was_asked_for_end {
-                Cause::BeganAtTheEnd
-            } else {
-                Cause::NeverFetched
+            return match (was_asked_for_end, logs.had_offset(&place.0, record.sent)) {
+                (true, true) => Cause::IgnoredItsOffset,
+                (true, false) => Cause::BeganAtTheEnd,
+                (false, _) => Cause::NeverFetched,
             };
         };
-        let beside = record.sinks().find(|other| {
-            other.topic() != source && self.learned.depth(other) == self.learned.depth(lacking)
-        });
-        if let Some(has) = beside.filter(|_| slot.deliveries.len() > 1) {
+        if record.has(lacking) {
+            return Cause::OnlySome(lacking.clone());
+        }
+        let beside = record.sinks().find(|other| self.learned.depth(other) == self.learned.depth(lacking));
+        // With several groups, the other place may be that of another.
+        if let Some(has) = beside.filter(|_| slot.deliveries.len() > 1 && groups < 2) {
             return Cause::OnlyInOne(has.clone(), lacking.clone());
         }
         let Some(passed) = slot.passed else { return Cause::NotResumed };
@@ -299,6 +322,9 @@ impl Case<'_> {
         }
         steps.sort_by_key(|(at, _)| *at);
         let end = match lacking {
+            Some(sink) if record.has(sink) => {
+                format!("The trial ends, and {sink} has only some of its outputs.")
+            }
             Some(sink) => format!("The trial ends, and {sink} has nothing with its number."),
             None => "The trial ends, and the application has never fetched it.".to_owned(),
         };

@@ -123,7 +123,8 @@ impl Case<'_> {
             all.push(found);
         }
         all.extend(self.setup.is_ordered.then(|| self.order()).into_iter().chain(self.users_check()));
-        all.extend([self.keeps_working(), self.commits(), self.faults_reach_it()]);
+        let commits = (!self.setup.inputs.is_empty()).then(|| self.commits());
+        all.extend([Some(self.keeps_working()), commits, Some(self.faults_reach_it())].into_iter().flatten());
         for found in
             all.iter_mut().filter(|found| self.is_cluster_at_fault && found.check.verdict == Verdict::Broken)
         {

@@ -184,8 +184,9 @@ impl Case<'_> {
         }
         let repeated = self.learned.repeated(self.evidence);
         match (repeated.as_ref().map(|all| (all, all.first_key_value())), &self.comparison.too_high) {
-            (Some((all, Some((first, _)))), _) => {
+            (Some((all, Some((first, sink)))), _) => {
                 let record = &self.evidence.records[*first];
+                let has_transactions = record.places.len() == 1 && *sink != Sink::Listed;
                 let why = match &record.places[..] {
                     [] => format!("The first has the number {}.", self.evidence.number(*first)),
                     [place] => format!(
@@ -205,10 +206,10 @@ impl Case<'_> {
                 );
                 Finding::new(ONCE, Broken, text).counted(all.len() as u64).because([
                     why.as_str(),
-                    if record.places.len() == 1 {
+                    if has_transactions {
                         HOW_TO_DEDUPLICATE
                     } else {
-                        "Recognize a repeat by its id."
+                        "Recognize a repeat by the id of its input."
                     },
                 ])
             }

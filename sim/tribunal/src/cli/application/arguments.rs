@@ -19,7 +19,7 @@ Examples:
   tribunal try --input orders=orders.jsonl --processed 'psql -At -c \"select id from payments\"' -- ./billing
   tribunal try --input orders=orders.jsonl --depends db=127.0.0.1:5432 --schema order.avsc -- ./billing
   tribunal try --input orders=orders.jsonl --service billing=./billing --service shipping=./shipping
-  tribunal try --load 'POST http://127.0.0.1:8080/orders {\"id\": ${n}}' -- ./api
+  tribunal try --load 'POST http://127.0.0.1:8080/orders {\"id\": \"${uuid}\"}' -- ./api
   tribunal try --print > trial.toml         the standard trial as a file, to change it
 
 It starts a cluster and your command, feeds it, refuses its outputs, kills it, crashes a leader, forces a rebalance,
@@ -35,7 +35,7 @@ pub(in crate::cli) struct Arguments {
     /// A topic that the application reads, and a file with a record on each line. Can be repeated
     #[arg(long, value_name = "TOPIC=FILE")]
     pub(super) input: Vec<String>,
-    /// The key of each input, such as 'customer-${k}' or '${.customer}'. Default: '${n}'
+    /// The key of each input, such as 'customer-${k}' or '${.customer}'. Default: the record's number
     #[arg(long, value_name = "TEMPLATE")]
     pub(super) key: Option<String>,
     /// A header of each input, or of the request of --load. Can be repeated
@@ -44,7 +44,7 @@ pub(in crate::cli) struct Arguments {
     /// Encode the JSON of an input with this .avsc, .proto or .json file, and register it. Can be repeated
     #[arg(long, value_name = "[TOPIC=]FILE")]
     pub(super) schema: Vec<String>,
-    /// Instead of --input: a shell command or 'POST http://HOST/PATH BODY' with ${n}, for each record. What it confirms must be written
+    /// Instead of --input: a shell command or 'POST http://HOST/PATH BODY' with ${uuid}, for each record. What it confirms must be written
     #[arg(long, value_name = "COMMAND")]
     pub(super) load: Option<String>,
     /// A topic that every input must reach. Can be repeated

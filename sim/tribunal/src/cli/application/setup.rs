@@ -135,7 +135,7 @@ impl Arguments {
         for (name, line) in pairs("--service", "NAME=COMMAND", &self.service)? {
             match services.iter_mut().find(|service| service.name == name) {
                 Some(service) if file.services.iter().any(|own| own.name == name) => {
-                    service.command = Service::shell(&line)
+                    service.command = Service::shell(&line);
                 }
                 Some(_) => {
                     return Err(format!(
