@@ -84,7 +84,7 @@ impl Group {
 
     /// The directories of its processes in `/proc`, without those that have ended and not been waited for.
     #[expect(clippy::disallowed_methods, reason = "their order is not used")]
-    fn members(&self) -> impl Iterator<Item = PathBuf> {
+    pub fn members(&self) -> impl Iterator<Item = PathBuf> {
         let is_member = |path: &PathBuf| {
             let status = fs::read_to_string(path.join("stat")).unwrap_or_default();
             let mut fields = status.rsplit_once(") ").unwrap_or_default().1.split(' ');
@@ -92,11 +92,6 @@ impl Group {
                 && fields.nth(1).and_then(|group| group.parse().ok()) == Some(self.leader.id())
         };
         fs::read_dir("/proc").into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_member)
-    }
-
-    /// How many processes it has; 0 if the system does not say.
-    pub fn processes(&self) -> usize {
-        self.members().count()
     }
 
     /// The longest that one of its threads has waited for a processor; `None` if the system does not say.

@@ -145,7 +145,9 @@ impl Now<'_> {
     /// The service that reads a topic, at the beginning of a sentence.
     fn reader(&self, topic: &TopicName) -> String {
         let absent = self.absent_group(topic).map(|id| &self.evidence.logs.groups[id]);
-        let mut groups = absent.into_iter().chain(self.evidence.logs.readers(topic).map(|(_, group)| group));
+        let last =
+            self.evidence.logs.readers(topic).map(|(_, group)| group).min_by_key(|group| group.last_commit);
+        let mut groups = absent.into_iter().chain(last);
         let who = groups.find_map(|group| group.instances.first()).map(|instance| self.setup.who(*instance));
         sentence(who.as_deref().unwrap_or("the application")).trim_end_matches('.').to_owned()
     }

@@ -36,7 +36,7 @@ impl Process {
         if now < last + COUNT_INTERVAL {
             return false;
         }
-        let count = self.group.processes();
+        let count = self.group.members().count();
         self.counted = (now, count);
         let is_new = count < before.min(usual) && hung_up.is_some_and(|at| at + EXIT_MAX > last);
         self.shrunk = self.shrunk.filter(|(_, all)| count < *all).or(is_new.then_some((now, before)));

@@ -1,5 +1,6 @@
 //! The instances of the application. One that exits is started again, as a supervisor would.
 
+mod connections;
 mod environment;
 mod instance;
 mod log;
@@ -8,7 +9,6 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use tribunal_process::Group;
 use tribunal_stage::{Hold, Stage, spawn};
 
 pub(crate) use self::environment::{Environment, VARIABLES};
@@ -117,10 +117,23 @@ impl Application {
         }
     }
 
+    /// The names of the processes that run beside a Kafka client in one command, and have not connected to the brokers.
+    pub(crate) fn unconnected(&self) -> Vec<String> {
+        let addresses = (0..self.stage.clients()).flat_map(|client| self.stage.bootstrap(client).split(','));
+        let ports: Vec<u16> =
+            addresses.filter_map(|address| address.rsplit_once(':')?.1.parse().ok()).collect();
+        self.instances
+            .borrow()
+            .iter()
+            .filter_map(Instance::group)
+            .flat_map(|group| connections::unconnected(group, &ports))
+            .collect()
+    }
+
     /// From now on, an instance that loses one of its processes is started again.
     pub(crate) fn count_processes(&self) {
         for instance in self.instances.borrow_mut().iter_mut() {
-            instance.usual_processes = instance.group().map_or(0, Group::processes);
+            instance.usual_processes = instance.group().map_or(0, |group| group.members().count());
         }
     }
 

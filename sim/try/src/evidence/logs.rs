@@ -226,12 +226,16 @@ impl Logs {
         let all: Vec<TopicPartition> =
             self.partitions.keys().filter(|one| one.topic == partition.topic).cloned().collect();
         for partition in all {
-            let lowest = self
-                .committers(&partition.topic)
-                .map(|group| group.offsets.get(&partition).copied())
-                .min()
-                .flatten();
-            let Some(log) = self.partitions.get_mut(&partition).filter(|log| log.committed != lowest) else {
+            // One that has begun at the end has nothing to commit until a record comes.
+            let may_lack = self.partitions[&partition].was_asked_for_end;
+            let offsets =
+                self.committers(&partition.topic).map(|group| group.offsets.get(&partition).copied());
+            let lowest = offsets.filter(|offset| offset.is_some() || !may_lack).min().flatten();
+            let Some(log) = self
+                .partitions
+                .get_mut(&partition)
+                .filter(|log| log.committed != lowest && (lowest.is_some() || !may_lack))
+            else {
                 continue;
             };
             self.rewinds += u64::from(lowest < log.committed);

@@ -53,8 +53,9 @@ pub(crate) struct Output {
     /// When the application first and last tried to write it.
     pub(crate) first_attempt: Option<Duration>,
     pub(crate) last_attempt: Option<Duration>,
-    pub(crate) was_acknowledged: bool,
-    /// The attempts that got an error which is not retriable: how many, and the last.
+    /// When a leader first took it.
+    pub(crate) acknowledged: Option<Duration>,
+    /// The attempts that got an error which is not retriable, while it was not there yet: how many, and the last.
     pub(crate) denials: Option<(u32, Duration, ErrorCode)>,
 }
 
@@ -149,8 +150,8 @@ pub(crate) struct Evidence {
     /// Only for an application that writes by itself.
     pub(crate) writes: Option<Writes>,
     pub(crate) unknown_topics: BTreeSet<TopicName>,
-    /// How often one record has got an error that is not retriable, at most, since the last fault began.
-    pub(crate) most_denials: u32,
+    /// Since the last fault began, the most denials of one record, and those of all.
+    pub(crate) denials: (u32, u64),
     /// The faults that are active, and the last one that has ended.
     pub(crate) active_faults: u32,
     pub(crate) last_fault: Option<(Duration, String)>,
@@ -281,11 +282,14 @@ impl Evidence {
             let output = self.records[*record].output_mut(&Sink::Topic(topic.clone()));
             output.first_attempt.get_or_insert(write.began);
             output.last_attempt = Some(write.began);
-            output.was_acknowledged |= write.error == Some(ErrorCode::None);
-            if let Some(error) = write.error.filter(|error| error.is_error() && !error.is_retriable()) {
+            output.acknowledged =
+                output.acknowledged.or((write.error == Some(ErrorCode::None)).then_some(at));
+            if let Some(error) =
+                write.error.filter(|error| error.is_error() && !error.is_retriable() && output.count == 0)
+            {
                 let count = output.denials.map_or(1, |(count, ..)| count + 1);
-                (output.denials, self.most_denials) =
-                    (Some((count, at, error)), self.most_denials.max(count));
+                output.denials = Some((count, at, error));
+                self.denials = (self.denials.0.max(count), self.denials.1 + 1);
             }
         }
     }
@@ -334,7 +338,7 @@ impl Evidence {
             }
             Fact::Left { member, .. } => self.logs.left(at, &member),
             Fact::Fault { is_active: true, .. } => {
-                (self.active_faults, self.most_denials) = (self.active_faults + 1, 0);
+                (self.active_faults, self.denials) = (self.active_faults + 1, (0, 0));
             }
             Fact::Fault { name, .. } => {
                 (self.active_faults, self.last_fault) =

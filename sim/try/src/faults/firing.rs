@@ -236,7 +236,9 @@ impl Firing {
                 world.trial.as_ref().zip(attempts).filter(|_| !own.targets.is_empty())
             {
                 trial
-                    .await_attempts(attempts, own.began, || (!own.must_end.get()).then(|| own.affected()))
+                    .await_attempts(attempts, (own.began, own.is_fatal), || {
+                        (!own.must_end.get()).then(|| own.affected())
+                    })
                     .await;
             }
             own.affected.set(own.affected());

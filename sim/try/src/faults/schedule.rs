@@ -92,7 +92,11 @@ pub async fn play(
         let faults = only(&file.faults, |fault| {
             fault.needs.is_none_or(has) && (!round.is_for_dependency || fault.needs == Some(Need::Dependency))
         });
-        let name = trial.round_name();
+        let mut name = trial.round_name();
+        let earlier = played.iter().filter(|(_, other, _)| other.split(", ").next() == Some(&name)).count();
+        if earlier > 0 {
+            name = format!("{name}, {}", earlier + 1);
+        }
         if rounds().len() > 1 {
             tell(&format!("the faults for {name}"));
         }

@@ -1,8 +1,10 @@
 //! Waits for the application: after a fault, and until it has nothing left to do.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use tribunal_engine::id::TopicPartition;
 use tribunal_results::format::time;
 use tribunal_stage::sleep;
 
@@ -20,6 +22,8 @@ const RECOVERY_MAX: Duration = Duration::from_secs(20);
 pub const CATCH_UP_MAX: Duration = Duration::from_secs(180);
 /// How much longer a fault lasts for an application that keeps trying.
 const ATTEMPTS_MAX: Duration = Duration::from_secs(15);
+/// After so long, the partitions that have got no record are not waited for.
+const SPREAD_MAX: Duration = Duration::from_millis(500);
 const LIST_INTERVAL: Duration = Duration::from_secs(1);
 const PROBES_MAX: usize = 1000;
 
@@ -53,10 +57,13 @@ impl Trial {
     pub(crate) async fn await_attempts(
         &self,
         attempts: u32,
-        began: Duration,
+        (began, is_fatal): (Duration, bool),
         affected: impl Fn() -> Option<u64>,
     ) {
         let mut last = (affected(), self.stage.now());
+        // An application that gives up on a record which it has written before loses nothing, so such attempts do not count.
+        let knows_records =
+            is_fatal && self.learned.borrow().usable().any(|(sink, _)| sink.topic().is_some());
         let is_over = |_: &_| {
             let (evidence, now) = (self.evidence.borrow(), self.stage.now());
             if last.0 != affected() {
@@ -65,24 +72,38 @@ impl Trial {
             // It may take the partitions in turn.
             let all = u64::from(attempts) * evidence.logs.read().count().max(1) as u64;
             let has_exited = |life: &Life| matches!(life.ended, Some((at, End::Exited(_))) if at > began);
-            last.0.is_none_or(|count| {
-                count >= all || count > 0 && (attempts == 1 || now > last.1 + OUTPUTS_QUIET)
-            }) || evidence.most_denials >= attempts
+            let Some(count) = last.0 else { return true };
+            let (most, counted) = if knows_records { evidence.denials } else { (count.min(1) as u32, count) };
+            most >= attempts
+                || counted >= all
+                || count > 0 && now > last.1 + OUTPUTS_QUIET
                 || self.application.lives.borrow().iter().any(has_exited)
         };
         self.stage.wait(ATTEMPTS_MAX, is_over).await;
     }
 
-    /// Whether a record that was sent from `first` on has come through, and every group is back.
+    /// Whether records that were sent from `first` on have come through, and every group is back.
     fn has_recovered(&self, now: &Now<'_>, began: Duration, first: usize) -> bool {
         let (evidence, learned) = (now.evidence, now.learned);
         let is_done = |record: &Record| {
             let mut topics = record.sinks().filter_map(Sink::topic).map(Some).chain([None]);
             evidence.is_delivered(record) && !topics.any(|from| learned.awaits_output(record, from))
         };
+        // In each partition that it knows, so that it is past what was delivered again.
+        let mut partitions: BTreeMap<Option<&TopicPartition>, bool> = BTreeMap::new();
+        for record in evidence.records[first..].iter().filter(|record| record.is_accepted) {
+            let partition = record.places.first().map(|(partition, _)| partition);
+            if partition.is_none_or(|partition| evidence.logs.partitions[partition].delivered > 0) {
+                let is_through = partitions.entry(partition).or_default();
+                *is_through = *is_through || is_done(record);
+            }
+        }
+        let inputs =
+            evidence.logs.read().filter(|(partition, _)| evidence.logs.inputs.contains(&partition.topic));
+        let has_tried_all = partitions.len() >= inputs.count() || now.at > began + SPREAD_MAX;
         let has_worked = match self.setup.writes_by_itself() {
             true => evidence.last_output() > began,
-            false => evidence.records[first..].iter().any(is_done),
+            false => has_tried_all && partitions.into_values().min() == Some(true),
         };
         has_worked && evidence.logs.read().all(|(partition, _)| now.absent_group(&partition.topic).is_none())
     }

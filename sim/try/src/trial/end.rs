@@ -87,6 +87,9 @@ impl Trial {
     ) -> ApplicationTrial {
         let (comparison, checked) =
             (self.compare_totals(&mut tell).await.unwrap_or_default(), self.last_check().await);
+        // One may have connected only when it had something to write.
+        let unconnected =
+            self.unconnected.take().first().map_or_else(Vec::new, |_| self.application.unconnected());
         self.patience.set(None);
         // One that has stopped working is not asked: what it commits on its way out would only be a consequence.
         let stops: Vec<Hold> = (0..self.stage.clients())
@@ -123,6 +126,7 @@ impl Trial {
                 .map(|dependency| dependency.name.as_str())
                 .collect(),
             revived_after: &self.revived_after.borrow(),
+            unconnected,
             with_totals: &self.with_totals.borrow(),
             comparison,
             checked,

@@ -69,6 +69,8 @@ pub struct Trial {
     slowdown: Cell<u32>,
     /// The faults after which the trial had to restart the application.
     revived_after: RefCell<BTreeSet<String>>,
+    /// The processes that were waited for, and had not connected to the brokers.
+    unconnected: RefCell<Vec<String>>,
     /// The topics that had running totals in the calm phase.
     with_totals: RefCell<BTreeSet<TopicName>>,
     trouble: RefCell<Option<Trouble>>,
@@ -166,6 +168,7 @@ impl Trial {
             is_calm: Cell::new(true),
             slowdown: Cell::new(1),
             revived_after: RefCell::default(),
+            unconnected: RefCell::default(),
             with_totals: RefCell::default(),
             trouble: RefCell::default(),
             failure: RefCell::default(),

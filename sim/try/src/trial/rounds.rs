@@ -17,6 +17,8 @@ pub(crate) struct Round {
     pub(crate) instances: Vec<usize>,
     /// The step of a pipeline: the topic of the application that it reads, or else the input. `None` for all steps.
     step: Option<Option<TopicName>>,
+    /// The outputs that were known. Another one needs another round.
+    outputs: Vec<Sink>,
     /// What `each` means; `None` for all dependencies.
     dependency: Option<String>,
     /// Whether it has only the faults of that dependency.
@@ -28,6 +30,7 @@ impl Round {
         Round {
             instances: (0..setup.instances().count()).collect(),
             step: None,
+            outputs: Vec::new(),
             dependency: None,
             is_for_dependency: false,
         }
@@ -57,7 +60,12 @@ impl Trial {
                 .flat_map(|own| &own.dependencies)
                 .collect();
             let mut dependencies = used.into_iter().cloned();
-            let round = |step, dependency, is_for_dependency| Round {
+            let round = |step: Option<TopicName>, dependency, is_for_dependency: bool| Round {
+                outputs: learned
+                    .usable()
+                    .filter(|(sink, found)| !is_for_dependency && is_own(sink) && found.source == step)
+                    .map(|(sink, _)| sink.clone())
+                    .collect(),
                 instances: instances.clone(),
                 step: Some(step),
                 dependency,

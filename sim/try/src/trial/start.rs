@@ -12,6 +12,8 @@ use crate::application::{End, VARIABLES};
 
 /// An instance without partitions, and an input that is not read, are waited for so long after the first fetch.
 const STRAGGLERS_MAX: Duration = Duration::from_secs(20);
+/// A process that has connected late is given so long to join a group, if it has one.
+const JOIN_MAX: Duration = Duration::from_secs(4);
 /// The load is tried so often until the service confirms it.
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -144,6 +146,24 @@ impl Trial {
         }
     }
 
+    /// One command may start several services. If faults came before the slowest has started, it might never get that far. Returns the
+    /// time that was spent in vain.
+    async fn await_other_processes(&self, until: Duration) -> Duration {
+        let (began, groups) = (self.stage.now(), self.evidence.borrow().logs.groups.len());
+        while !self.application.unconnected().is_empty() {
+            if self.stage.now() > until || self.is_in_trouble() {
+                self.unconnected.replace(self.application.unconnected());
+                return self.stage.now() - began;
+            }
+            sleep(PROBE_INTERVAL).await;
+        }
+        if self.stage.now() - began >= PROBE_INTERVAL {
+            self.stage.wait(JOIN_MAX, |_| self.evidence.borrow().logs.groups.len() > groups).await;
+            sleep(5 * PROBE_INTERVAL).await;
+        }
+        Duration::ZERO
+    }
+
     /// Waits until the application fetches from every input partition, so that where it begins without an offset does not matter.
     ///
     /// # Errors
@@ -170,7 +190,9 @@ impl Trial {
                 self.send_line((0, 0));
             }
         }
+        let mut idle = Duration::ZERO;
         if self.has_begun(&self.stage.state()) {
+            idle = self.await_other_processes(began + limit / 2).await;
             self.stage.wait(STRAGGLERS_MAX, |state| has_failed(state) || self.is_whole(state)).await;
         }
         if let Some(failure) = self.failure() {
@@ -183,7 +205,7 @@ impl Trial {
             match (self.mismatch(), self.exits().pop()) {
                 (Some(mismatch), _) => mismatch,
                 _ if is_at_work && is_silent(&state).is_none() => {
-                    self.patience.set(Some(self.setup.patience.max(3 * (self.stage.now() - began))));
+                    self.patience.set(Some(self.setup.patience.max(3 * (self.stage.now() - began - idle))));
                     return Ok(());
                 }
                 _ if self.lacks_input(&state) => {

@@ -139,6 +139,11 @@ impl Case<'_> {
             }),
             about(topics.map(|(topic, _)| topic), |topics| format!("Its writes to {topics} never failed.")),
             about(spared, never_killed),
+            about(self.unconnected.iter().collect::<BTreeSet<_>>(), |names| {
+                format!(
+                    "A process of its command, {names}, did not connect to the brokers: if it is a service that starts late, name it with --service."
+                )
+            }),
             about(attempts, |most| format!("No write was denied more than {most} times in a row.")),
         ];
         sentences.into_iter().flatten()

@@ -188,7 +188,7 @@ impl Case<'_> {
             lacking.and_then(|sink| record.output(sink)).cloned().unwrap_or_default(),
         );
         let weak = lacking.and_then(|sink| self.evidence.targets.get(sink.topic()?)?.weak_acks);
-        if let Some(acks) = weak.filter(|acks| output.was_acknowledged || *acks == 0) {
+        if let Some(acks) = weak.filter(|acks| output.acknowledged.is_some() || *acks == 0) {
             return Cause::WeakAcks(acks);
         }
         let Some((place, slot)) = record.places_in(source).last().zip(self.evidence.slot(record, source))
@@ -294,7 +294,8 @@ impl Case<'_> {
             slot.deliveries.iter().map(|(at, instance)| (*at, format!("{} fetches it.", name(*instance)))),
         );
         let output = lacking.and_then(|sink| record.output(sink)).cloned().unwrap_or_default();
-        let result = if output.was_acknowledged { "and the leader takes it" } else { "without success" };
+        let result =
+            if output.acknowledged.is_some() { "and the leader takes it" } else { "without success" };
         steps.extend(
             output
                 .last_attempt

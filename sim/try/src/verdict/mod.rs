@@ -40,6 +40,8 @@ pub(crate) struct Case<'a> {
     pub(crate) dependencies: Vec<&'a str>,
     /// The faults after which the trial had to restart the application.
     pub(crate) revived_after: &'a BTreeSet<String>,
+    /// The processes beside a Kafka client that have not connected to the brokers.
+    pub(crate) unconnected: Vec<String>,
     /// The topics that had running totals in the calm phase.
     pub(crate) with_totals: &'a BTreeSet<TopicName>,
     pub(crate) comparison: Comparison,

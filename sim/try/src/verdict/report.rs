@@ -61,7 +61,7 @@ impl Case<'_> {
             let processed = |slot: &Slot| {
                 let record = &evidence.records[slot.record?];
                 let next = || self.learned.next(record, from).map(|(sink, _)| sink);
-                let written = next().filter_map(|sink| record.output(sink)?.last_attempt).max();
+                let written = next().filter_map(|sink| record.output(sink)?.acknowledged).max();
                 let is_missing =
                     missing.get(&slot.record?).is_some_and(|lacking| next().any(|sink| sink == lacking));
                 written.or(Some(slot.deliveries.last()?.0)).filter(|_| !is_missing)
