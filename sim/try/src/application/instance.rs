@@ -24,8 +24,9 @@ struct Process {
     life: usize,
     /// When the processes of its group were last counted, and how many they were.
     counted: (Duration, usize),
-    /// When one of them has ended that was a Kafka client, and how many they were before.
-    shrunk: Option<(Duration, usize)>,
+    /// Whether one of them has ended that was a Kafka client, and since when they are too few.
+    is_suspect: bool,
+    short_since: Option<Duration>,
 }
 
 impl Process {
@@ -38,9 +39,11 @@ impl Process {
         }
         let count = self.group.members().count();
         self.counted = (now, count);
-        let is_new = count < before.min(usual) && hung_up.is_some_and(|at| at + EXIT_MAX > last);
-        self.shrunk = self.shrunk.filter(|(_, all)| count < *all).or(is_new.then_some((now, before)));
-        self.shrunk.is_some_and(|(at, _)| now > at + RESTART)
+        // A process that is yet to end, such as a `sleep`, may make up for it for a time.
+        self.is_suspect |=
+            count < before && before >= usual && hung_up.is_some_and(|at| at + EXIT_MAX > last);
+        self.short_since = self.short_since.or(Some(now)).filter(|_| self.is_suspect && count < usual);
+        self.short_since.is_some_and(|at| now > at + RESTART)
     }
 }
 
@@ -172,7 +175,13 @@ impl Instance {
                 let program = self.service.command.first().cloned().unwrap_or_default();
                 format!("cannot start `{}`: {error}", program.display())
             })?;
-            self.process = Some(Process { group, life: lives.len(), counted: (now, 0), shrunk: None });
+            self.process = Some(Process {
+                group,
+                life: lives.len(),
+                counted: (now, 0),
+                is_suspect: false,
+                short_since: None,
+            });
             lives.push(Life { instance: self.index, began: now, ..Life::default() });
         }
         Ok(())

@@ -212,7 +212,13 @@ impl Trial {
                     return Err("the application reads a topic, and there is no input; add --input TOPIC=FILE, with that topic and a sample record on each line".to_owned());
                 }
                 (_, Some((instance, how))) => {
-                    let work = if self.setup.inputs.is_empty() { "wrote a record" } else { "read its input" };
+                    let work = match &self.setup.load {
+                        Some(_) => "confirmed a record",
+                        None if self.setup.inputs.is_empty() => {
+                            "wrote a record. If it reads a topic, add --input TOPIC=FILE"
+                        }
+                        None => "read its input",
+                    };
                     (instance, format!("{} {} before it {work}", self.setup.who(instance), how.words()))
                 }
                 _ => (
