@@ -32,9 +32,15 @@ struct Process {
 impl Process {
     /// A shell that has started several services outlives one of them, whose own supervisor would start it again.
     /// `usual` is how many processes it had when it was at work.
-    fn has_lost_a_client(&mut self, now: Duration, usual: usize, hung_up: Option<Duration>) -> bool {
+    fn has_lost_a_client(
+        &mut self,
+        (began, now): (Duration, Duration),
+        usual: usize,
+        hung_up: Option<Duration>,
+    ) -> bool {
         let (last, before) = self.counted;
-        if now < last + COUNT_INTERVAL {
+        // One that is started during a fault may live for only a moment.
+        if now < last + COUNT_INTERVAL.min((now - began) / 8) {
             return false;
         }
         let count = self.group.members().count();
@@ -200,9 +206,9 @@ impl Instance {
                 (_, Some(told)) => (now > told + GRACE).then_some(End::StopTimedOut),
                 (None, None) => process
                     .has_lost_a_client(
-                        now,
+                        (life.began, now),
                         self.usual_processes,
-                        client.hung_up.filter(|at| *at > life.began + COUNT_INTERVAL),
+                        client.hung_up.filter(|at| *at > life.began),
                     )
                     .then(|| End::Exited("one of its processes has ended".to_owned())),
             };
