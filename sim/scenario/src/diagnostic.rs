@@ -201,6 +201,8 @@ pub(crate) struct Sink<'a> {
     pub(crate) own_program: Option<&'a super::plan::OwnProgram>,
     /// Where what was read cannot be trusted, because something before was not closed.
     pub(crate) unreadable: Vec<Span>,
+    /// The keys and values of tables that stand for several.
+    pub(crate) repeated: BTreeSet<Span>,
     /// What the tables of the variant that is being read assume.
     pub(crate) assumptions: Vec<super::plan::Assumption>,
 }
@@ -215,6 +217,7 @@ impl<'a> Sink<'a> {
             bundle: None,
             own_program: None,
             unreadable: Vec::new(),
+            repeated: BTreeSet::new(),
             assumptions: Vec::new(),
         }
     }
@@ -255,7 +258,11 @@ impl<'a> Sink<'a> {
             label: printable(&problem.label, MESSAGE_MAX),
             help: problem.help.as_deref().map(|help| printable(help, help_max)),
         };
-        if self.known.insert((diagnostic.span, diagnostic.code, diagnostic.message.clone())) {
+        // The messages about the copies of a table differ in their names.
+        let around = self.repeated.range(..=Span { start, end: usize::MAX }).next_back();
+        let is_repeated = around.is_some_and(|around| end <= around.end);
+        let what = if is_repeated { &diagnostic.label } else { &diagnostic.message };
+        if self.known.insert((diagnostic.span, diagnostic.code, what.clone())) {
             self.problems.push((problem.code, diagnostic));
         }
     }

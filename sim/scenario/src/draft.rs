@@ -1,6 +1,6 @@
 //! One variant of a scenario as a single file that a program can change and write.
 //!
-//! Included files are merged, the matrix is gone, and what properties files and texts set stands in `config`. Comments are not kept.
+//! Included files are merged, the matrix is gone, each topic and client has its own table, and what properties files and texts set stands in `config`. Comments are not kept.
 
 use std::fmt;
 
@@ -16,7 +16,7 @@ use super::matrix::{CHANGEABLE, Matrix};
 use super::plan::{Client, Commit, Origin};
 use super::read::Section;
 use super::tree::{self, Kind, Node};
-use super::{Plan, Scenario, include};
+use super::{Plan, Scenario, counted, include};
 
 /// The keys from the top of the file down to a value: `["fault", "crash", "at"]`.
 pub type Path<'a> = [&'a str];
@@ -34,6 +34,7 @@ impl Draft {
         let root = include::merged(&bundle, &mut sink);
         let matrix = Matrix::read(&mut sink, &Section { path: "", table: &root, head: Span::default() });
         let mut file = matrix.materialize(&mut sink, &root, &matrix.combinations[variant]);
+        counted::expand(&mut sink, &mut file);
         file.entries.retain(|entry| entry.key == "run" || CHANGEABLE.contains(&entry.key.as_str()));
         let mut draft = Draft(table(&file));
         draft.set(&["format"], i64::from(scenario.format));

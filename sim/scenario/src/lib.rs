@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! text -> bundle (every file it names) -> tree (every syntax error at once, includes merged)
-//!      -> variants of the matrix -> Plan (every problem at once)
+//!      -> variants of the matrix -> a table for each topic and client -> Plan (every problem at once)
 //! ```
 //!
 //! [`load`] and [`parse`] answer with a [`Scenario`] and its warnings, or with every problem of the file: code,
@@ -15,6 +15,7 @@
 pub mod action;
 mod bundle;
 pub mod codes;
+mod counted;
 pub mod diagnostic;
 pub mod disk_fault;
 pub mod distribution;
@@ -49,6 +50,7 @@ mod validate;
 
 use bundle::Bundle;
 pub use bundle::{Places, place, resolved, with_kafka};
+pub use counted::table_name;
 pub use diagnostic::{Diagnostic, Diagnostics, Severity};
 use diagnostic::{Sink, Span, TextProblem};
 pub use file::{load, parse_in};

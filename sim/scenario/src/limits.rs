@@ -18,13 +18,15 @@ pub const VARIANTS_MAX: usize = 256;
 /// Longest run, in virtual time.
 pub(crate) const RUN_MAX: Duration = Duration::from_secs(31 * 24 * 3_600);
 /// Most brokers of a cluster.
-pub(crate) const BROKERS_MAX: i64 = 99;
+pub const BROKERS_MAX: i64 = 99;
 /// Most controllers of a cluster.
 pub(crate) const CONTROLLERS_MAX: i64 = 5;
 /// Most partitions of a topic.
 pub const PARTITIONS_MAX: i64 = 10_000;
+/// Most topics that all tables with `count` or `names` stand for; the same for producers, consumers and faults.
+pub const COPIES_MAX: usize = 1_000;
 /// Most clients of a producer, and most members of a group.
-pub(crate) const CLIENTS_MAX: i64 = 1_000;
+pub const CLIENTS_MAX: i64 = 1_000;
 /// Most records per second of one client.
 pub(crate) const RATE_MAX: f64 = 1_000_000.0;
 /// Most steps of a rate.
@@ -76,7 +78,7 @@ pub(crate) const ADDED_MAX: u32 = 100;
 /// Longest name of a producer, a consumer, a fault or an axis.
 pub(crate) const NAME_MAX: usize = 64;
 /// Longest id of a group, in bytes. Kafka has no limit; names of files and topics have this one.
-pub(crate) const ID_MAX: usize = 249;
+pub const ID_MAX: usize = 249;
 /// Most tokens of a target or an expression; it bounds how deep they can nest.
 pub(crate) const TOKENS_MAX: usize = 500;
 /// Parentheses and `not`s may nest so deep.
@@ -139,6 +141,12 @@ pub fn all() -> Vec<Limit> {
         Limit::new("Controllers", &CONTROLLERS_MAX, &["controllers"], RANGE),
         Limit::new("Partitions of a topic", &PARTITIONS_MAX, &["partitions"], RANGE),
         Limit::new("Clients of a producer or a group", &CLIENTS_MAX, &["count", "members"], RANGE),
+        Limit::new(
+            "Topics, producers, consumers or faults that similar tables stand for, of each kind",
+            &COPIES_MAX,
+            &["count", "names"],
+            RANGE,
+        ),
         Limit::new("Members that faults add to a group; further ones are not added", &ADDED_MAX, &[], &[]),
         Limit::new("Rate of one client", &format!("{RATE_MAX}/s"), &["rate"], RANGE),
         Limit::new("Steps of a rate", &STEPS_MAX, &["rate"], RANGE),

@@ -12,3 +12,4 @@ mod networks;
 mod overlapping_faults;
 mod scenario_plan;
 mod scenario_text;
+mod similar_tables;

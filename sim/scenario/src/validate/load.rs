@@ -22,13 +22,14 @@ use crate::schema::{Key, TableKeys, Type};
 use crate::settings::{Given, PROPERTIES, PROPERTIES_FILE, config_key};
 use crate::tree::{Entry, Node, Table, shorten};
 use crate::units::SizeRange;
-use crate::{codes, units};
+use crate::{codes, counted, units};
 
 pub(super) const PRODUCER: &TableKeys = &TableKeys::new(
     "producer",
     "`[producer.NAME]`",
     &[
-        Key::new("topic", Type::TEXT, "Topic to produce to").required(),
+        Key::new("topic", Type::Names("string, or list of strings"), "Topic to produce to").required()
+.note("With several topics, each gets its own instances: see [similar tables](../scenario-format.md#similar-tables)."),
         Key::new("count", Type::Integer(1, CLIENTS_MAX), "Number of producer instances").default("1"),
         Key::new(
             "rate",
@@ -93,6 +94,9 @@ pub(super) const CONSUMER: &TableKeys = &TableKeys::new(
     "`[consumer.NAME]`",
     &[
         Key::new("topics", Type::Texts, "Topics to consume").required(),
+        counted::CONSUMER_COUNT,
+        counted::CONSUMER_NAMES,
+        counted::DIVIDE_TOPICS,
         Key::new(
             "members",
             Type::Integer(1, CLIENTS_MAX),

@@ -41,7 +41,6 @@ use std::time::Duration;
 pub(super) use refer::Names;
 pub use trigger::moment;
 
-use super::codes;
 use super::diagnostic::{Sink, Span, TextProblem};
 use super::expect::Expectation;
 use super::limits::NAME_MAX;
@@ -50,6 +49,7 @@ use super::plan::{Axis, ClusterPlan, FORMAT, FaultPlan, Plan, RunSettings, Scena
 use super::read::Section;
 use super::schema::{Key, TableKeys, Type};
 use super::tree::{Entry, Kind, Node, Table};
+use super::{codes, counted};
 
 pub(super) const TOP: &TableKeys = &TableKeys::new(
     "top",
@@ -125,11 +125,16 @@ pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, sourc
     let run = run::settings(sink, &top);
     let matrix = Matrix::read(sink, &top);
     let expectations = run::expectations(sink, &top, &matrix);
-    let variants: Vec<(Plan, Vec<Marks>)> = matrix
-        .combinations
-        .iter()
-        .filter_map(|values| plan(sink, root, &matrix, values, run.as_ref()))
-        .collect();
+    let (mut variants, mut sets) = (Vec::new(), Vec::new());
+    for values in &matrix.combinations {
+        let mut file = matrix.materialize(sink, root, values);
+        let own = counted::expand(sink, &mut file);
+        let Some((plan, marks)) = plan(sink, &file, &matrix, values, run.as_ref()) else { continue };
+        own.check(sink, &plan);
+        sets.push((plan.axis_values.clone(), own));
+        variants.push((plan, marks));
+    }
+    let expectations = counted::for_each_member(expectations, &sets);
     let expectations = refer::expectations(sink, expectations, &variants);
     if !sink.has_errors() {
         let sites =
@@ -222,13 +227,12 @@ impl Site {
 /// The plan of a variant, and the marks of each of its sites.
 fn plan(
     sink: &mut Sink<'_>,
-    root: &Table,
+    file: &Table,
     matrix: &Matrix<'_>,
     values: &[usize],
     run: Option<&RunSettings>,
 ) -> Option<(Plan, Vec<Marks>)> {
-    let file = matrix.materialize(sink, root, values);
-    let top = section_of(&file);
+    let top = section_of(file);
     let (names, files) = sites::split(sink, &top);
     let mut sites: Vec<Site> = files.into_iter().map(|file| Site::read(sink, file, run)).collect();
     let shared = sites::shared(sink, &top, names, &mut sites, run);

@@ -5,7 +5,6 @@ use tribunal_engine::id::{NodeId, TopicName};
 
 use super::Marks;
 use super::sites::SITE;
-use crate::codes;
 use crate::diagnostic::{Sink, TextProblem};
 use crate::limits::{BROKERS_MAX, PARTITIONS_MAX};
 use crate::plan::{ClusterPlan, Origin, Setting, TopicPlan};
@@ -13,11 +12,14 @@ use crate::read::Section;
 use crate::schema::{Key, TableKeys, Type};
 use crate::settings::{Given, PROPERTIES, PROPERTIES_FILE, Written, config_key, origin_of};
 use crate::tree::shorten;
+use crate::{codes, counted};
 
 pub(super) const TOPIC: &TableKeys = &TableKeys::new(
     "topic",
     "`[topic.NAME]`",
     &[
+        counted::TOPIC_COUNT,
+        counted::TOPIC_NAMES,
         Key::new("partitions", Type::Integer(1, PARTITIONS_MAX), "Number of partitions")
             .otherwise("the broker setting `num.partitions`"),
         Key::new("replication", Type::Integer(1, BROKERS_MAX), "Replication factor")
