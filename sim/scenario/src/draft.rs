@@ -35,7 +35,9 @@ impl Draft {
         let matrix = Matrix::read(&mut sink, &Section { path: "", table: &root, head: Span::default() });
         let mut file = matrix.materialize(&mut sink, &root, &matrix.combinations[variant]);
         counted::expand(&mut sink, &mut file);
-        file.entries.retain(|entry| entry.key == "run" || CHANGEABLE.contains(&entry.key.as_str()));
+        file.entries.retain(|entry| {
+            ["assumed", "run"].contains(&entry.key.as_str()) || CHANGEABLE.contains(&entry.key.as_str())
+        });
         let mut draft = Draft(table(&file));
         draft.set(&["format"], i64::from(scenario.format));
         draft.set(&["name"], name);

@@ -44,8 +44,10 @@ pub use trigger::moment;
 use super::diagnostic::{Sink, Span, TextProblem};
 use super::expect::Expectation;
 use super::limits::NAME_MAX;
-use super::matrix::Matrix;
-use super::plan::{Axis, ClusterPlan, FORMAT, FaultPlan, Plan, RunSettings, Scenario, Setting, Tolerance};
+use super::matrix::{Matrix, one_line};
+use super::plan::{
+    Assumption, Axis, ClusterPlan, FORMAT, FaultPlan, Plan, RunSettings, Scenario, Setting, Tolerance,
+};
 use super::read::Section;
 use super::schema::{Key, TableKeys, Type};
 use super::tree::{Entry, Kind, Node, Table};
@@ -59,6 +61,9 @@ pub(super) const TOP: &TableKeys = &TableKeys::new(
         Key::new("name", Type::TEXT, "Title of the scenario").required(),
         Key::new("hypothesis", Type::TEXT, "The claim that the scenario tests").note("The report shows it."),
         Key::new("tags", Type::Texts, "Tags for finding the scenario").note("`tribunal list` shows them."),
+        Key::new("assumed", Type::Texts, "What the scenario takes for granted").note(
+            "The headline of a run names it. `tribunal new --bootstrap` lists what a cluster does not show.",
+        ),
         Key::new("include", Type::Texts, "Files to merge in; values in this file override theirs"),
         Key::new("expect", Type::List(run::EXPECT), "What must be true for the scenario to pass")
             .note("See [expectations](../scenario-format.md#expectations)."),
@@ -288,8 +293,11 @@ fn plan(
         sites.into_iter().enumerate().map(of_site).collect::<Option<_>>()?;
     let first = plans.remove(0);
     let mut plan = shared.join(first, plans);
-    plan.assumptions.extend(plan.settings.iter().filter_map(super::plan::Assumption::of_setting));
+    plan.assumptions.extend(plan.settings.iter().filter_map(Assumption::of_setting));
     plan.assumptions.append(&mut sink.assumptions);
+    let stated = top.texts(sink, "assumed").unwrap_or_default().into_iter();
+    plan.assumptions
+        .extend(stated.map(|(what, _)| Assumption::Other { what: one_line(what), file: String::new() }));
     Some((plan, marks))
 }
 
