@@ -60,16 +60,16 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
 fn group(artifact: &RunArtifact, name: &str) -> Markup {
     html! {
         h3 { "Group " code { (name) } }
-        @for some in artifact.variants.chunks(VARIANTS_MAX) { (table(some, name, "untitled", |figure| figure.leads)) }
+        @for some in artifact.variants.chunks(VARIANTS_MAX) { (table(some, name, "untitled", &|figure| figure.leads && figure.applies_to(artifact))) }
         details {
             summary { "More figures for this group" }
-            @for some in artifact.variants.chunks(VARIANTS_MAX) { (table(some, name, "", |figure| !figure.leads)) }
+            @for some in artifact.variants.chunks(VARIANTS_MAX) { (table(some, name, "", &|figure| !figure.leads && figure.applies_to(artifact))) }
         }
     }
 }
 
 /// The figures of one group that `picked` chooses.
-fn table(variants: &[Variant], name: &str, class: &str, picked: fn(&GroupFigure) -> bool) -> Markup {
+fn table(variants: &[Variant], name: &str, class: &str, picked: &dyn Fn(&GroupFigure) -> bool) -> Markup {
     let groups: Vec<Option<&GroupFigures>> = variants
         .iter()
         .map(|variant| variant.figures.groups.iter().find(|group| group.group == name))

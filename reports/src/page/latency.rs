@@ -17,7 +17,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
         section.closed aria-labelledby="latency" {
             details {
                 summary { h2 id="latency" { "Latency" } }
-                @if measured {
+                @if let Some(label) = artifact.scale_label() { p { (label) } } @else if measured {
                     @if let Some(drawing) = chart::percentiles(&artifact.variants) { (curves(artifact, drawing)) }
                     (small_multiples(artifact))
                     @for variant in &artifact.variants { (as_the_client_saw_it(variant)) }

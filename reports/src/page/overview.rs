@@ -86,7 +86,7 @@ fn latency(artifact: &RunArtifact) -> Markup {
         ("Produce latency outside faults", produce)
     };
     html! {
-        @if !rows.is_empty() {
+        @if !rows.is_empty() && !artifact.is_scaled() {
             div.bars {
                 h2 { (title) " " span.small.nowrap { span.key.key-p50 {} " p50 / " span.key.key-p99 {} " p99" } }
                 (chart::latency_bars(&rows, title))

@@ -103,7 +103,8 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                 @if artifact.variants.iter().any(|variant| variant.unlimited_throughput().is_some()) {
                     p.muted { (UNLIMITED_LATENCY) }
                 }
-                @if artifact.variants.iter().any(Variant::has_producers) { (table(&artifact.variants)) }
+                @if let Some(label) = artifact.scale_label() { p { (label) } }
+                @else if artifact.variants.iter().any(Variant::has_producers) { (table(&artifact.variants)) }
                 (programs(&artifact.variants, "Streams", STREAMS, &Variant::stream_rows(&artifact.variants)))
                 (programs(&artifact.variants, "Connectors", CONNECTORS, &Variant::connector_rows(&artifact.variants)))
                 (programs(&artifact.variants, "Sites", SITES, &Variant::site_rows(&artifact.variants)))

@@ -47,6 +47,12 @@ pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
                 @for more in answer[1..].iter().filter(|text| !text.is_empty()) { p { (more) } }
             }
             @if headline.recommended.is_none() { (fixes(artifact)) }
+            @if let Some(scale) = artifact.scale() {
+                p.partial {
+                    strong { "Scale " (scale) ": " }
+                    "counts, latencies and charts on this page are those of the reduced load, not of the scenario's."
+                }
+            }
             @if artifact.run.partial {
                 p.partial { strong { "Partial: " } "the run was interrupted and covers only some of the seeds." }
             }

@@ -32,7 +32,7 @@ pub use board::Interrupts;
 pub use host::Access;
 pub use run::Progress;
 pub use search::Bound;
-pub use workload::{Style, set_duration, set_rate};
+pub use workload::{Style, set_duration};
 
 /// A duration as the artifact has it.
 fn nanos(time: std::time::Duration) -> u64 {

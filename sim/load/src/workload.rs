@@ -2,8 +2,7 @@
 
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::time::Duration;
-use tribunal_scenario::plan::{Client, ConsumerPlan, Pace, ProducerPlan};
-use tribunal_scenario::units::Rate;
+use tribunal_scenario::plan::{Client, ConsumerPlan, ProducerPlan};
 use tribunal_scenario::{Plan, Scenario};
 
 use crate::value::HEAD_BYTES;
@@ -146,36 +145,6 @@ impl Workload {
     }
 }
 
-/// The highest rate of all producers together, in records per second; `None` if it is unlimited.
-pub(crate) fn peak_rate(plan: &Plan) -> Option<f64> {
-    let of_table = |table: &ProducerPlan| {
-        (!table.is_unlimited()).then(|| table.rate.per_second() * f64::from(table.count))
-    };
-    plan.producers.iter().map(of_table).sum()
-}
-
-/// Scales all producers by one factor, so that together they have this peak rate. `None` makes their rates unlimited.
-pub fn set_rate(plan: &mut Plan, per_second: Option<f64>) {
-    let Some(wanted) = per_second else {
-        return plan.producers.iter_mut().for_each(|table| table.pace = Pace::Unlimited);
-    };
-    plan.producers
-        .iter_mut()
-        .filter(|table| table.is_unlimited())
-        .for_each(|table| table.pace = Pace::Constant);
-    let factor = wanted / peak_rate(plan).unwrap_or(wanted);
-    let scale = |rate: &mut Rate| {
-        let records = (rate.per_second() * factor * 1e6).ceil() as u64;
-        *rate = Rate { records, per: Duration::from_secs(1_000_000) };
-    };
-    for table in &mut plan.producers {
-        scale(&mut table.rate);
-        if let Pace::Steps(steps) = &mut table.pace {
-            steps.iter_mut().for_each(|step| scale(&mut step.rate));
-        }
-    }
-}
-
 /// Gives every variant another time under load.
 pub fn set_duration(scenario: &mut Scenario, duration: Duration) {
     scenario.run.duration = duration;
@@ -199,6 +168,8 @@ pub(crate) fn unsupported(plan: &Plan) -> Option<String> {
     };
     if !plan.sites.names.is_empty() {
         return Some("it has sites".to_owned());
+    } else if plan.is_scaled() {
+        return Some("it has a `scale`".to_owned());
     }
     let of_clients = plan.clients().find_map(|client| match client {
         Client::Producer(table) => producer(table),

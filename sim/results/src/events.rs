@@ -74,7 +74,7 @@ pub(crate) fn costs(artifact: &RunArtifact) -> Option<String> {
         let latency = variant.figures.latency.all;
         let rest = match (account.clients.iter().find(|it| it.behind.is_some()), account.longest_stop()) {
             (Some(client), _) => format!(", but {client} did not keep up"),
-            (None, 0) if latency.samples == 0 => String::new(),
+            (None, 0) if latency.samples == 0 || artifact.is_scaled() => String::new(),
             (None, 0) => format!(", with a produce p99 of {}", format::duration(latency.p99_ns)),
             (None, stop) => format!(" and stopped clients for up to {}", format::duration(stop)),
         };

@@ -1,7 +1,7 @@
 //! The figures of a consumer group: what they are called and how they print, the same on the page, in the terminal and where
 //! two runs are compared.
 
-use crate::artifact::{GroupFigures, Percentiles};
+use crate::artifact::{GroupFigures, Percentiles, RunArtifact};
 use crate::{catch_up, format};
 
 impl GroupFigures {
@@ -23,6 +23,7 @@ pub struct GroupFigure {
     /// Whether the account of impact has it too, so that the page does not repeat it.
     pub is_of_impact: bool,
     is_standstill: bool,
+    is_of_capacity: bool,
     /// For one that leads: of several groups, the worst has the highest.
     pub badness: Badness,
     /// Its value in words; `None` if nothing of the kind happened.
@@ -36,6 +37,16 @@ impl GroupFigure {
 
     const fn of_impact(self) -> GroupFigure {
         GroupFigure { is_of_impact: true, ..self }
+    }
+
+    const fn of_capacity(self) -> GroupFigure {
+        GroupFigure { is_of_capacity: true, ..self }
+    }
+
+    /// Whether it says anything in a run: a scaled one has no figures of capacity.
+    #[must_use]
+    pub fn applies_to(&self, artifact: &RunArtifact) -> bool {
+        !self.is_of_capacity || !artifact.is_scaled()
     }
 
     /// The setting that decided this figure of a group.
@@ -66,7 +77,8 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
         let times = group.result_time.as_ref().filter(|times| times.samples > 0)?;
         Some(format!("{} / {}", format::duration(times.p50_ns), format::duration(times.p99_ns)))
     })
-    .leading(|group| Some(group.result_time.as_ref()?.p99_ns)),
+    .leading(|group| Some(group.result_time.as_ref()?.p99_ns))
+    .of_capacity(),
     beside("processed", "", |group| Some(records(group.processed))),
     beside("redelivered", "", |group| Some(records(group.redelivered))),
     beside("reprocessed", "", |group| group.repeated.map(records))
@@ -74,15 +86,19 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
         .of_impact(),
     beside("processed by zombies", "", |group| Some(records(group.by_zombies))),
     beside("skipped", "", |group| group.skipped.map(records)).of_impact(),
-    beside("max lag", "behind its committed offsets, worst run", |group| group.max_lag.map(records)),
-    beside("max lag in time", "", |group| group.max_lag_age_ns.map(format::duration)),
-    beside("fell behind", "lag caused by slow processing", |group| group.fell_behind.map(records)),
+    beside("max lag", "behind its committed offsets, worst run", |group| group.max_lag.map(records))
+        .of_capacity(),
+    beside("max lag in time", "", |group| group.max_lag_age_ns.map(format::duration)).of_capacity(),
+    beside("fell behind", "lag caused by slow processing", |group| group.fell_behind.map(records))
+        .of_capacity(),
     beside("peak lag", "records that waited to be processed, worst run", |group| {
         catch_up::shown(group).map(|backlog| records(backlog.peak_lag))
     })
-    .leading(|group| Some(group.backlog?.peak_lag)),
+    .leading(|group| Some(group.backlog?.peak_lag))
+    .of_capacity(),
     beside("backlog gone", "worst run", |group| catch_up::shown(group).map(catch_up::gone))
-        .leading(|group| Some(group.backlog?.catch_up_ns.unwrap_or(u64::MAX))),
+        .leading(|group| Some(group.backlog?.catch_up_ns.unwrap_or(u64::MAX)))
+        .of_capacity(),
     beside("unread at the end", "worst run", |group| group.unread().map(records))
         .leading(GroupFigures::unread)
         .of_impact(),
@@ -100,6 +116,7 @@ const fn beside(name: &'static str, detail: &'static str, print: Print) -> Group
         leads: false,
         is_of_impact: false,
         is_standstill: false,
+        is_of_capacity: false,
         badness: |_| None,
         print,
     }

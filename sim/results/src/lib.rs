@@ -27,6 +27,7 @@ pub mod headline;
 mod impact;
 pub mod load_test;
 mod readers;
+mod scale;
 mod sends;
 mod sites;
 mod streams;

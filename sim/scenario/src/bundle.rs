@@ -12,13 +12,14 @@ use tribunal_settings::{Source, Version, incomplete, split_choice};
 
 use super::diagnostic::Sink;
 use super::limits::{FILE, FILES_MAX, VARIANTS_MAX};
+use super::plan::Scale;
 use super::tree::{self, Entry, Kind, Node, Table};
 use super::{FILE_MAX, secrets};
 
 /// What a line starts with that another file follows.
 const MARK: &str = "#:file ";
-/// The name of the file that has what the command line sets. Its values override all others.
-pub(crate) const COMMAND_LINE: &str = "(command line).toml";
+/// The name of the files that have what the command line sets. Their values override all others.
+const COMMAND_LINE: &str = "(command line).toml";
 /// No file has a longer name.
 const PATH_MAX: usize = 4_096;
 
@@ -65,10 +66,18 @@ pub(crate) fn files(text: &str) -> Vec<File> {
 /// The text of a scenario whose cluster has this version, whatever its files say.
 #[must_use]
 pub fn with_kafka(text: &str, version: Version) -> String {
-    format!(
-        "{}\n{MARK}{COMMAND_LINE}\ncluster.kafka = \"{version}\"\n",
-        text.strip_suffix('\n').unwrap_or(text)
-    )
+    with_keys(text, &format!("cluster.kafka = \"{version}\"\n"))
+}
+
+/// The text of a scenario that runs at this scale, whatever its files say.
+#[must_use]
+pub fn with_scale(text: &str, scale: Scale) -> String {
+    with_keys(text, &format!("run.scale = \"{scale}\"\n"))
+}
+
+/// The text of a scenario with these lines of TOML laid over it.
+pub(crate) fn with_keys(text: &str, keys: &str) -> String {
+    format!("{}\n{MARK}{COMMAND_LINE}\n{keys}", text.strip_suffix('\n').unwrap_or(text))
 }
 
 /// The file that line `line` (from 1) of a text stands in, empty for the scenario itself, and the line there.
@@ -169,6 +178,11 @@ impl Bundle {
     /// The file of that name.
     pub(crate) fn file(&self, name: &str) -> Option<&File> {
         self.files.iter().find(|file| file.name == name)
+    }
+
+    /// What the command line sets, in the order in which it applies.
+    pub(crate) fn command_line(&self) -> impl Iterator<Item = &File> {
+        self.files.iter().filter(|file| file.name == COMMAND_LINE)
     }
 
     /// The file that `FILE` or `FILE#CHOICE` names, and the choice; or why there is none.

@@ -13,10 +13,10 @@ use tribunal_settings::Version;
 use super::bundle::Bundle;
 use super::diagnostic::{Sink, Span};
 use super::matrix::{CHANGEABLE, Matrix};
-use super::plan::{Client, Commit, Origin};
+use super::plan::{Client, Commit, Origin, Scale};
 use super::read::Section;
 use super::tree::{self, Kind, Node};
-use super::{Plan, Scenario, counted, include};
+use super::{Plan, Scenario, counted, include, parse, with_scale};
 
 /// The keys from the top of the file down to a value: `["fault", "crash", "at"]`.
 pub type Path<'a> = [&'a str];
@@ -41,6 +41,9 @@ impl Draft {
         let mut draft = Draft(table(&file));
         draft.set(&["format"], i64::from(scenario.format));
         draft.set(&["name"], name);
+        // The draft has the scale, so it needs the settings as they are written.
+        let written = scenario.is_scaled().then(|| with_scale(&scenario.source, Scale::FULL));
+        let written = written.and_then(|text| parse(&scenario.file_name, &text).ok());
         let plan = &scenario.variants[variant];
         if draft.get(&["run", "network"]).is_some() || plan.run.network != plan.default_network() {
             draft.set(&["run", "network"], plan.run.network.name());
@@ -48,6 +51,7 @@ impl Draft {
         if !plan.sites.names.is_empty() {
             draft.move_broker_files_to_sites();
         }
+        let plan = written.as_ref().map_or(plan, |(scenario, _)| &scenario.variants[variant]);
         plan.each_site().for_each(|site| draft.take_settings_from(site));
         draft
     }
@@ -224,7 +228,7 @@ impl fmt::Display for Draft {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{example_files, load, parse};
+    use crate::{example_files, load};
 
     /// What decides a run: not where it stood in a file.
     fn essence(plan: &Plan) -> Plan {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::bundle::{Bundle, COMMAND_LINE, File};
+use super::bundle::{Bundle, File};
 use super::codes;
 use super::diagnostic::{Sink, TextProblem};
 use super::tree::{Entry, Kind, Node, Table};
@@ -14,7 +14,7 @@ use super::tree::{Entry, Kind, Node, Table};
 /// The scenario with everything it includes.
 pub(crate) fn merged(bundle: &Bundle, sink: &mut Sink<'_>) -> Table {
     let mut merged = merged_file(bundle, bundle.main(), &mut Vec::new(), &mut BTreeMap::new(), sink);
-    if let Some(file) = bundle.file(COMMAND_LINE) {
+    for file in bundle.command_line() {
         lay_over(&mut merged, bundle.tree(file, sink));
     }
     merged

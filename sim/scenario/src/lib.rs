@@ -49,7 +49,7 @@ pub mod units;
 mod validate;
 
 use bundle::Bundle;
-pub use bundle::{Places, place, resolved, with_kafka};
+pub use bundle::{Places, place, resolved, with_kafka, with_scale};
 pub use counted::table_name;
 pub use diagnostic::{Diagnostic, Diagnostics, Severity};
 use diagnostic::{Sink, Span, TextProblem};

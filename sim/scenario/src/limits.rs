@@ -6,6 +6,7 @@ use tribunal_engine::driver::real::FileLimit;
 
 use super::FILE_MAX;
 use super::codes::{self, Code};
+use super::plan::Scale;
 use super::seeds::SEEDS_MAX;
 use super::units::{DURATION_MAX, SIZE_MAX};
 
@@ -137,6 +138,7 @@ pub fn all() -> Vec<Limit> {
         ),
         Limit::new("Duration of the load, and of settling", &hours(RUN_MAX), &["duration", "settle"], RANGE),
         Limit::new("Any other duration", &hours(DURATION_MAX), &[], RANGE),
+        Limit::new("Reduction of the rates by a scale", &format!("to {}", Scale::LEAST), &["scale"], RANGE),
         Limit::new("Brokers", &BROKERS_MAX, &["brokers"], RANGE),
         Limit::new("Controllers", &CONTROLLERS_MAX, &["controllers"], RANGE),
         Limit::new("Partitions of a topic", &PARTITIONS_MAX, &["partitions"], RANGE),

@@ -47,6 +47,7 @@ pub fn artifact(
             causes: protocols.iter().map(|name| Cause::setting("protocol", name)).collect(),
             simulated: simulated(plans(scenario, campaign)),
             network: scenario.run.network.to_string(),
+            scale_millionths: scenario.run.scale.millionths(),
             reproduce: String::new(),
             event_hash: String::new(),
             partial: campaign.partial,
@@ -69,7 +70,18 @@ pub fn artifact(
         artifact.run.reproduce = replay_command("report.html", &label, seed);
         artifact.run.event_hash = hash_of(scenario, campaign, &label, seed).unwrap_or_default();
     }
+    label_commands(&mut artifact);
     artifact
+}
+
+/// Gives the scale to every command that runs a case again.
+fn label_commands(artifact: &mut RunArtifact) {
+    let option = artifact.at_scale("");
+    let shown = artifact.variants.iter_mut().flat_map(|it| &mut it.exhibit).map(|it| &mut it.reproduce);
+    let failed = artifact.expectations.iter_mut().flat_map(|it| &mut it.case).map(|it| &mut it.reproduce);
+    let losses = artifact.campaign.signatures.iter_mut().map(|it| &mut it.reproduce);
+    let commands = shown.chain(failed).chain(losses).chain([&mut artifact.run.reproduce]);
+    commands.filter(|command| !command.is_empty()).for_each(|command| command.push_str(&option));
 }
 
 fn hash_of(scenario: &Scenario, campaign: &Campaign, label: &str, seed: u64) -> Option<String> {

@@ -59,6 +59,7 @@ fn without_causes(windows: u64) -> RunArtifact {
         bench: None,
         format: FORMAT,
         run: RunIdentity { causes: Vec::new(), simulated: Vec::new(),
+            scale_millionths: None,
             id: "7f3a".to_owned(),
             engine_version: "0.1.0+a1b2c3d".to_owned(),
             network: "turmoil".to_owned(),

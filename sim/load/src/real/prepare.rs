@@ -21,7 +21,7 @@ use crate::client::Pausable;
 use crate::host::Access;
 use crate::search::{Bound, HOLD};
 use crate::value::HEAD_BYTES;
-use crate::workload::{Style, Workload, peak_rate, unsupported};
+use crate::workload::{Style, Workload, unsupported};
 use crate::{faults, size, topics};
 
 const CONNECT_MAX: Duration = Duration::from_secs(15);
@@ -368,7 +368,7 @@ impl Prepared {
         });
         let rates = all
             .iter()
-            .map(|one| peak_rate(&one.plan))
+            .map(|one| one.plan.peak_rate())
             .try_fold(0.0, |most, rate| rate.map(|rate| rate.max(most)));
         let rate = rates.map_or_else(
             || "unlimited".to_owned(),

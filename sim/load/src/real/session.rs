@@ -24,7 +24,6 @@ use crate::nanos;
 use crate::result::{Extras, Judgement, artifact, bench_latency};
 use crate::run::{Progress, Run, Setup, run};
 use crate::search::{Bound, HOLD, Search};
-use crate::workload::{peak_rate, set_rate};
 
 /// How long after a load, and after a step of a search, overdue records are still sent.
 const GRACE: Duration = Duration::from_secs(10);
@@ -230,7 +229,7 @@ impl Session<'_> {
     /// Each step is a run of its own, on new topics. Returns the last one that the budget has not cut short.
     async fn search(&mut self, plan: &Plan, seed: u64, bound: &Bound) -> Result<Run, String> {
         let (mut search, mut steps, mut last) =
-            (Search::new(peak_rate(plan).unwrap_or(1_000.0)), Vec::new(), None::<Run>);
+            (Search::new(plan.peak_rate().unwrap_or(1_000.0)), Vec::new(), None::<Run>);
         while let Some((rate, confirms)) = search.next() {
             if last.as_ref().is_some_and(|run| !run.throttled().is_zero()) {
                 let rested = self.machine.platform.clock().now().mono.after(QUOTA_WINDOW);
@@ -239,7 +238,7 @@ impl Session<'_> {
                 }
             }
             let (mut step, requested_per_second) = (plan.clone(), rate.round() as u64);
-            set_rate(&mut step, Some(rate));
+            step.set_rate(Some(rate));
             step.run.duration *= if confirms { HOLD } else { 1 };
             let name =
                 format!("{} step {} at {}", plan.label, steps.len() + 1, format::rate(requested_per_second));

@@ -118,6 +118,9 @@ pub struct RunIdentity {
     /// What carried the bytes between hosts: `turmoil` or `direct`.
     #[serde(default = "direct")]
     pub network: String,
+    /// The millionths of the scenario's rates at which it ran; absent at the full rates. See [`RunArtifact::is_scaled`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scale_millionths: Option<u32>,
     /// The command that runs the case the page shows again: `tribunal replay report.html --variant acks=1 --seed 7`.
     pub reproduce: String,
     /// Hash over every event of the run, hexadecimal; two runs of one seed must agree on it.

@@ -409,11 +409,18 @@ pub(super) fn of(artifact: &RunArtifact) -> Vec<Criterion<'_>> {
     let promises = ids.iter().copied().map(Criterion::Promise);
     let mut all: Vec<Criterion<'_>> =
         violations.chain(promises).chain(MEASURES.into_iter().map(Criterion::Measure)).collect();
+    all.retain(|criterion| !artifact.is_scaled() || !criterion.is_of_capacity());
     all.sort_by_key(|criterion| criterion.priority());
     all
 }
 
 impl Criterion<'_> {
+    /// Whether its figure holds only for the load that ran.
+    fn is_of_capacity(self) -> bool {
+        self.priority() == Priority::Latency
+            || [&PRODUCER_BACKLOG, &CONSUMER_BACKLOG, &CATCH_UP, &BLOCKED].iter().any(|one| self.is(one))
+    }
+
     pub(super) fn is(self, measure: &Measure) -> bool {
         matches!(self, Criterion::Measure(own) if std::ptr::eq(own, measure))
     }

@@ -40,6 +40,10 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison<'_>> {
         Ranking::Best(best) => answer::recommend(&table, &best).map(Comparison::Answer),
         Ranking::TradeOff(sides) => answer::trade_off(&table, &sides).map(Comparison::Answer),
         Ranking::Tie if !table.untested.is_empty() => None,
+        Ranking::Tie if artifact.is_scaled() => Some(Comparison::Tie(
+            "No variant is clearly safer or more available. Run at the full rates to compare their latency."
+                .to_owned(),
+        )),
         Ranking::Tie if table.ranks_latency => {
             Some(Comparison::Tie("No variant is clearly better than another.".to_owned()))
         }

@@ -169,7 +169,7 @@ impl Headline {
             outcome,
             glyph: outcome.glyph(),
             word,
-            sentence,
+            sentence: artifact.scale_label().map(|label| format!("{sentence} {label}")).unwrap_or(sentence),
             variant: None,
             recommended: None,
             cause,

@@ -434,7 +434,7 @@ impl<'a> Scope<'_, 'a> {
         variant
             .and_then(|variant| extent::stopped(variant, told))
             .into_iter()
-            .chain(extent::latency(self.variants))
+            .chain(extent::latency(self.variants).filter(|_| !self.artifact.is_scaled()))
             .collect()
     }
 }

@@ -16,6 +16,7 @@ mod network;
 mod pace;
 mod racks;
 mod recovery;
+mod scale;
 mod sites;
 mod stream;
 mod tight_limits;
@@ -39,6 +40,7 @@ pub use load::{
 pub use network::{Network, SMALL_WINDOWS_ONLY, TURMOIL_HOSTS_MAX, socket_buffer};
 pub use pace::{Pace, RateCurve, RateStep};
 pub use racks::Racks;
+pub use scale::{AtFullLoad, Scale};
 pub use sites::{FailOver, MirrorPlan, Sites, Wan, mirror_host};
 pub use stream::{OwnProgram, PROCESSING_GUARANTEES, StreamPlan};
 pub use tight_limits::{Owner, RECORD_BYTES, Reached, Stops, TightLimit};
@@ -96,6 +98,8 @@ pub struct RunSettings {
     pub seeds: SeedSet,
     /// What carries the bytes between hosts.
     pub network: Network,
+    /// The part of the written rates that the plans have.
+    pub scale: Scale,
 }
 
 /// One axis of the matrix.

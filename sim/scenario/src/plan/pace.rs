@@ -200,6 +200,10 @@ impl ProducerPlan {
 fn in_words(rate: Rate) -> String {
     match rate.per == Duration::from_secs(1) {
         true => format!("{}/s", rate.records),
+        // A scaled rate.
+        false if rate.per > Duration::from_secs(3_600) && rate.per_second() >= 0.1 => {
+            format!("{}/s", (rate.per_second() * 1e3).round() / 1e3)
+        }
         false => format!("{}/{}", rate.records, show(rate.per)),
     }
 }

@@ -160,6 +160,7 @@ pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, sourc
         expectations,
     };
     run::choose_network(sink, &top, &mut scenario);
+    run::scale(sink, &top, &mut scenario);
     Some(scenario)
 }
 

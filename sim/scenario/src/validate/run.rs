@@ -7,7 +7,7 @@ use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::expect::{Claim, Expectation};
 use crate::limits::RUN_MAX;
 use crate::matrix::Matrix;
-use crate::plan::{Network, RunSettings, SMALL_WINDOWS_ONLY, Scenario};
+use crate::plan::{Network, Plan, RunSettings, SMALL_WINDOWS_ONLY, Scale, Scenario};
 use crate::read::Section;
 use crate::schema::{Key, TableKeys, Type};
 use crate::seeds::{SEEDS_MAX, SeedSet};
@@ -30,6 +30,9 @@ pub(super) const RUN: &TableKeys = &TableKeys::new(
         )
         .otherwise("`turmoil` up to 20 hosts, [with small windows](../scenario-format.md#the-network)")
         .note("`--network` overrides it."),
+        Key::new("scale", Type::PERCENTAGE, "The part of its rates at which the scenario runs: \"5%\"")
+            .default("\"100%\"")
+            .note("`--scale` overrides it. See [scaled runs](../rehearse.md#run-a-large-scenario-at-a-smaller-scale)."),
     ],
 );
 
@@ -78,7 +81,24 @@ pub(super) fn settings(sink: &mut Sink<'_>, top: &Section<'_>) -> Option<RunSett
     let settle_stated = section.entry("settle").is_some();
     let settle = if settle_stated { settle? } else { SETTLE_DEFAULT };
     let network = section.word(sink, "network", RUN).and_then(Network::named).unwrap_or(Network::Turmoil);
-    Some(RunSettings { duration: duration?, settle, settle_stated, seeds: seeds?, network })
+    let scale =
+        section.quantity(sink, "scale", "a percentage", ["%", "%"], Scale::read).unwrap_or(Scale::FULL);
+    Some(RunSettings { duration: duration?, settle, settle_stated, seeds: seeds?, network, scale })
+}
+
+/// Gives every variant the rates of the scenario's scale. Warnings are about the full rates, so this comes after them.
+pub(super) fn scale(sink: &mut Sink<'_>, top: &Section<'_>, scenario: &mut Scenario) {
+    let stated = top.node("run").and_then(Node::table).and_then(|run| run.get("scale"));
+    let Some(stated) = stated.filter(|_| scenario.is_scaled()) else { return };
+    let sites = scenario.variants.iter().flat_map(Plan::each_site);
+    if let Some(table) = sites.flat_map(|plan| &plan.producers).find(|table| table.is_unlimited()) {
+        let message = format!("`producer.{}` has an unlimited rate, which cannot be scaled", table.name);
+        let problem = TextProblem::new(codes::BAD_RANGE, 0..0, message).label("a scale");
+        sink.push(stated.node.span, problem.help("give the producer a rate, or run at the full scale"));
+        return;
+    }
+    let scale = scenario.run.scale;
+    scenario.variants.iter_mut().for_each(|plan| plan.scale_to(scale));
 }
 
 /// Chooses one network for all variants, so that they compare, unless the file names one.

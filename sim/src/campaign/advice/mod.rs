@@ -67,7 +67,14 @@ pub fn advise(
         return Vec::new();
     }
     let runs = &Runs { scenario, runner, jobs: jobs.max(1), stop, progress, done: RefCell::default() };
-    let found = PROBLEMS.iter().filter_map(|problem| Some((problem, worth_it(scenario, campaign, problem)?)));
+    // What keeps up with a part of the load is no fix.
+    let can_be_tried = |problem: &&Problem| {
+        !scenario.is_scaled() || !matches!(problem.kind, Kind::Overload | Kind::Behind(_))
+    };
+    let found = PROBLEMS
+        .iter()
+        .filter(can_be_tried)
+        .filter_map(|problem| Some((problem, worth_it(scenario, campaign, problem)?)));
     let tried = found.filter_map(|(problem, result)| {
         let plan = &scenario.variants[result.variant];
         let hit: Vec<&RunSummary> =

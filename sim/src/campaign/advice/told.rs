@@ -241,7 +241,7 @@ impl Trial<'_> {
             if all { latency.all.clone() } else { latency.outside_faults.clone() }
         };
         let (then, now) = (of(before), of(after));
-        let known = then.samples() > 0 && now.samples() > 0;
+        let known = then.samples() > 0 && now.samples() > 0 && !self.plan().is_scaled();
         let at = |hundredths| (now.nanos_at(hundredths), then.nanos_at(hundredths));
         let latency = known.then(|| [at(5_000), at(9_900)]);
         let what = match (known, self.problem.costs_during_faults) {

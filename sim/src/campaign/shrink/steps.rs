@@ -163,7 +163,7 @@ fn smaller_numbers(case: &Case) -> Vec<Step<'_>> {
         steps.extend(fewer.map(|number| setting(case, path, number.into())));
     }
     for producer in &case.plan().producers {
-        let slower = rates::simpler(producer).into_iter();
+        let slower = rates::simpler(producer).into_iter().map(|rate| case.plan().run.scale.whole_of(rate));
         let path = ["producer", &producer.name, "rate"];
         steps.extend(slower.map(|rate| setting(case, &path, format!("{rate}/s").into())));
     }

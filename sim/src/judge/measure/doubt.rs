@@ -14,7 +14,7 @@ use tribunal_results::format;
 use tribunal_scenario::action::Action;
 use tribunal_scenario::disk_fault::DiskFaultKind;
 use tribunal_scenario::expr::{Comparison, Expr, Facts, MaxOf, Metric, Quantity, Term, Value, Window};
-use tribunal_scenario::plan::{Commit, ConsumerPlan, ProducerPlan};
+use tribunal_scenario::plan::{AtFullLoad, Commit, ConsumerPlan, ProducerPlan};
 use tribunal_scenario::{Guarantee, Plan};
 
 use super::facts::is_about;
@@ -34,7 +34,8 @@ use crate::evidence::history::{ProducerInfo, Send, UNDELIVERED};
 pub fn decide(plan: &Plan, facts: RunFacts<'_>, condition: &Expr) -> Result<Option<bool>, String> {
     let (doubts, mut why) = (Doubts { plan, facts }, None);
     let holds = condition.combine(None, &mut |(left, comparison, right), window| {
-        let [(left, of_left), (right, of_right)] = [left, right].map(|term| doubts.range(term, window));
+        let [(left, of_left), (right, of_right)] =
+            [left, right].map(|term| doubts.range_at_full_load(term, window));
         let holds = left.zip(right).and_then(|(left, right)| for_all(&left, comparison, &right));
         if holds.is_none() {
             why = why.take().or(of_left).or(of_right);
@@ -72,6 +73,28 @@ struct Doubts<'a> {
 }
 
 impl Doubts<'_> {
+    /// The same as [`Doubts::range`], for the rates that the scenario's bounds are about.
+    fn range_at_full_load(
+        &self,
+        term: &Term,
+        window: Option<&Window>,
+    ) -> (Option<RangeInclusive<Value>>, Option<String>) {
+        let (range, why) = self.range(term, window);
+        let quantity = match term {
+            Term::Quantity(quantity) if self.plan.is_scaled() => quantity,
+            _ => return (range, why),
+        };
+        let scaled =
+            format!("the rates were scaled to {}, and {quantity} depends on them", self.plan.run.scale);
+        match (quantity.at_full_load(), range) {
+            (AtFullLoad::Unknown, _) => (None, Some(scaled)),
+            (AtFullLoad::More, Some(range)) if *range.start() != Value::Count(0) => {
+                (Some(*range.start()..=ANY_NUMBER), Some(scaled))
+            }
+            (_, range) => (range, why),
+        }
+    }
+
     /// The values that a term may have, and why it is in doubt, if it is.
     fn range(&self, term: &Term, window: Option<&Window>) -> (Option<RangeInclusive<Value>>, Option<String>) {
         if matches!(term, Term::Quantity(Quantity::Rpo(_) | Quantity::RpoTime(_)))

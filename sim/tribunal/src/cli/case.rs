@@ -7,7 +7,7 @@ use clap::Args;
 use tribunal_results::artifact::RunArtifact;
 use tribunal_scenario::seeds::SeedSet;
 
-use super::select::OnNetwork;
+use super::select::{AtScale, OnNetwork};
 use super::shard_file::{Head, Reader};
 use super::{Loaded, Streams, files, select};
 
@@ -25,6 +25,8 @@ pub(super) struct Which {
     pub(super) seed: Option<u64>,
     #[command(flatten)]
     pub(super) on: OnNetwork,
+    #[command(flatten)]
+    at: AtScale,
 }
 
 /// What the file has.
@@ -73,12 +75,19 @@ impl Which {
                         artifact: None,
                     }
                 };
-                return Ok(super::load(&self.file, streams)?.map(opened));
+                let Some(loaded) = super::load(&self.file, streams)? else { return Ok(None) };
+                return Ok(super::valid(self.at.apply(loaded), streams)?.map(opened));
             }
         };
         let mut loaded = tribunal_scenario::parse(&name, &source).map_err(|problems| {
             io::Error::other(format!("cannot load the scenario in {file}:\n{problems}"))
         })?;
+        let ran_at = loaded.0.run.scale;
+        if self.at.scale.is_some_and(|scale| scale != ran_at) {
+            return Err(io::Error::other(format!(
+                "the runs in {file} have {ran_at} of the rates; for another --scale, give the scenario file"
+            )));
+        }
         recorded.apply(&mut loaded.0);
         self.on.apply(&mut loaded.0);
         Ok(Some(Opened { file, loaded, seeds, artifact }))

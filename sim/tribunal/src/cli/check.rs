@@ -18,7 +18,7 @@ use tribunal_sim::campaign::verdict::Exit;
 
 use super::cost::Cost;
 use super::style::Style;
-use super::{Streams, outcome, words};
+use super::{Streams, outcome, select, words};
 
 /// The arguments of `tribunal check`.
 #[derive(Args, Debug)]
@@ -35,13 +35,17 @@ pub(super) struct Arguments {
     /// Print problems only, not the plan
     #[arg(long, short)]
     quiet: bool,
+    #[command(flatten)]
+    at: select::AtScale,
 }
 
 /// Checks every file.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let mut exit = Exit::Met;
     for (index, file) in arguments.files.iter().enumerate() {
-        match super::load(file, streams)? {
+        let loaded =
+            super::load(file, streams)?.map(|loaded| super::valid(arguments.at.apply(loaded), streams));
+        match loaded.transpose()?.flatten() {
             None => exit = Exit::Usage,
             Some(_) if arguments.quiet => {}
             Some((scenario, _)) => {
@@ -79,6 +83,16 @@ fn draw(text: &mut String, scenario: &Scenario, style: Style) -> std::fmt::Resul
     )?;
     let options = CampaignOptions::of(scenario, outcome::cores());
     writeln!(text, "estimate     {}", Cost::of(scenario, &options))?;
+    if scenario.is_scaled() {
+        writeln!(
+            text,
+            "scale        {} of the rates, shown below; the result says nothing about capacity",
+            run.scale
+        )?;
+    } else if let Some((scale, cost)) = Cost::proposal(scenario, &options) {
+        writeln!(text, "faster       --scale {scale}: {cost}")?;
+        writeln!(text, "             It tests the guarantees, but says nothing about capacity.")?;
+    }
     for axis in &scenario.axes {
         writeln!(text, "matrix       {} = {}", axis.name, axis.values.join(", "))?;
     }

@@ -70,6 +70,10 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if was != is {
         let _ = writeln!(text, "seeds   {was} -> {is}, so totals are not comparable");
     }
+    if before.is_scaled() || after.is_scaled() {
+        let [was, is] = [before, after].map(|one| one.scale().unwrap_or_else(|| "100%".to_owned()));
+        let _ = writeln!(text, "scale   {was} -> {is}, so figures say nothing about capacity");
+    }
     if before.run.network != after.run.network {
         let _ = writeln!(text, "network {} -> {}", before.run.network, after.run.network);
     }
@@ -125,6 +129,7 @@ fn gate(
     let tested_less =
         |artifact: &RunArtifact| artifact.run.partial || headline(artifact).word == Word::NotTested;
     let (exit, why) = match worse.is_empty() {
+        _ if before.scale() != after.scale() => (Exit::Inconclusive, "the reports have different scales"),
         false => (Exit::NotMet, "something got worse"),
         true if pairs.len() < before.variants.len().max(after.variants.len()) => {
             (Exit::Inconclusive, "not every variant is in both reports")

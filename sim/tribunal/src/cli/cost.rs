@@ -7,7 +7,7 @@ use std::fmt;
 use std::time::Duration;
 
 use tribunal_engine::id::TopicName;
-use tribunal_scenario::plan::{Client, ProducerPlan};
+use tribunal_scenario::plan::{Client, ProducerPlan, Scale};
 use tribunal_scenario::units::show;
 use tribunal_scenario::{Plan, Scenario};
 use tribunal_sim::campaign::CampaignOptions;
@@ -37,6 +37,11 @@ const KEPT_OF_VALUE: f64 = 0.05;
 const LONG: Duration = Duration::from_secs(600);
 const LARGE: u64 = 4 << 30;
 
+/// From here on `check` proposes a scale, which aims at half of this time.
+const MINUTES: Duration = Duration::from_secs(120);
+/// A scaled run keeps so many records, so that its faults have something to hit.
+const SCALED_RECORDS_MIN: u64 = 10_000;
+
 /// What a campaign will take.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub(super) struct Cost {
@@ -63,6 +68,28 @@ impl Cost {
             cost.bytes = cost.bytes.max(bytes);
         }
         cost
+    }
+
+    /// For a campaign that takes minutes or much memory: the largest round scale at which it does not, and its cost there. If none
+    /// is enough, the smallest that leaves enough records. `None` unless that halves the cost.
+    pub(super) fn proposal(scenario: &Scenario, options: &CampaignOptions) -> Option<(Scale, Cost)> {
+        let full = Cost::of(scenario, options);
+        let mut producers =
+            scenario.variants.iter().flat_map(Plan::each_site).flat_map(|plan| &plan.producers);
+        if full.time < MINUTES && full.bytes <= LARGE || producers.any(ProducerPlan::is_unlimited) {
+            return None;
+        }
+        let at = |scale: Scale| {
+            let mut scaled = scenario.clone();
+            scaled.variants.iter_mut().for_each(|plan| plan.scale_to(scale));
+            (scale, Cost::of(&scaled, options))
+        };
+        let least = SCALED_RECORDS_MIN.saturating_mul((options.variants.len() * options.seeds.len()) as u64);
+        let usable: Vec<_> =
+            Scale::ROUND.map(at).into_iter().filter(|(_, cost)| cost.records >= least).collect();
+        let enough = usable.iter().find(|(_, cost)| cost.time <= MINUTES / 2 && cost.bytes <= LARGE / 2);
+        let helps = |(_, cost): &(Scale, Cost)| cost.time <= full.time / 2 || cost.bytes <= full.bytes / 2;
+        enough.or(usable.last()).copied().filter(helps)
     }
 
     /// A warning, if it will take long or much.
@@ -206,12 +233,16 @@ mod tests {
     }
 
     fn cost_with(duration: &str, rate: &str, more: &str) -> Cost {
+        let scenario = scenario(duration, rate, more);
+        Cost::of(&scenario, &CampaignOptions::of(&scenario, 2))
+    }
+
+    fn scenario(duration: &str, rate: &str, more: &str) -> Scenario {
         let text = format!(
             "format = 1\nname = \"t\"\n[run]\nduration = \"{duration}\"\nseeds = \"1..10\"\n[topic.orders]\nreplication = 3\n\
              [producer.shop]\ntopic = \"orders\"\nrate = \"{rate}\"\nvalue-size = \"1000B\"\n{more}"
         );
-        let (scenario, _) = tribunal_scenario::parse("t", &text).expect("a scenario");
-        Cost::of(&scenario, &CampaignOptions::of(&scenario, 2))
+        tribunal_scenario::parse("t", &text).expect("a scenario").0
     }
 
     #[test]
@@ -223,6 +254,19 @@ mod tests {
         let with_mirror = of_run(&mirrored).0;
         mirrored.sites.mirrors.clear();
         assert_eq!(with_mirror, 2 * of_run(&mirrored).0);
+    }
+
+    #[test]
+    fn a_scale_is_proposed_only_where_it_saves_minutes() {
+        let proposed = |duration, rate| {
+            let scenario = scenario(duration, rate, "");
+            Cost::proposal(&scenario, &CampaignOptions::of(&scenario, 2)).map(|(scale, _)| scale.to_string())
+        };
+        assert_eq!(proposed("60s", "100000/s").as_deref(), Some("5%"));
+        assert_eq!(
+            [proposed("40s", "100/s"), proposed("100h", "1/m"), proposed("100h", "unlimited")],
+            [None, None, None]
+        );
     }
 
     #[test]

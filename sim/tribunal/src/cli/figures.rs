@@ -157,12 +157,13 @@ impl Table<'_> {
         ));
         // A measurement has a table of its latencies, which leaves out percentiles that have too few samples.
         let is_measured = artifact.bench.is_some();
-        if !is_measured || artifact.has_faults() {
+        if !artifact.is_scaled() && (!is_measured || artifact.has_faults()) {
             self.row("produce p50 / p99 outside faults", |variant| {
                 Some(&variant.figures.latency.outside_faults).filter(|all| all.samples > 0).map(p50_and_p99)
             });
         }
-        let readers = figures().flat_map(|all| all.end_to_end.keys()).filter(|_| !is_measured);
+        let readers =
+            figures().flat_map(|all| all.end_to_end.keys()).filter(|_| !is_measured && !artifact.is_scaled());
         self.of_clients(&FigureRow::of_each(
             variants,
             "consumer",
@@ -193,7 +194,7 @@ impl Table<'_> {
                 Some(FigureCell::counted(variant.figures.unread.get(name).copied().unwrap_or(0), "record"))
             },
         ));
-        self.of_clients(&group_rows(variants));
+        self.of_clients(&group_rows(artifact));
         self.row("acknowledged records", |variant| Some(format::count(variant.figures.acked)));
         self.unless_zero("failed records", |variant| Some(variant.figures.failed));
         self.unless_zero("records with unknown outcome", |variant| Some(variant.figures.unknown));
@@ -214,8 +215,10 @@ fn allowed_note(verdict: &GuaranteeVerdict) -> Option<String> {
 }
 
 /// How far behind each group was at the end, and how long it stood still, where one of them was.
-fn group_rows(variants: &[Variant]) -> Vec<FigureRow> {
-    let leading: Vec<_> = GROUP_FIGURES.iter().filter(|figure| figure.leads).collect();
+fn group_rows(artifact: &RunArtifact) -> Vec<FigureRow> {
+    let variants = &artifact.variants;
+    let leading: Vec<_> =
+        GROUP_FIGURES.iter().filter(|figure| figure.leads && figure.applies_to(artifact)).collect();
     let figures: Vec<&str> = leading.iter().map(|figure| figure.name).collect();
     let names = variants.iter().flat_map(|variant| &variant.figures.groups).map(|group| &group.group);
     let mut rows = FigureRow::of_each(variants, "group", names, &figures, |variant, name, figure| {

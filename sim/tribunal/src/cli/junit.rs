@@ -18,7 +18,8 @@ use super::words;
 
 /// The suites of one campaign. `replayed` is the file from which its cases can be run again, if there is one.
 pub(super) fn suites(artifact: &RunArtifact, exit: Exit, replayed: Option<&str>) -> Vec<TestSuite> {
-    let file = &artifact.scenario.file;
+    let scale = artifact.scale().map(|scale| format!(" at scale {scale}")).unwrap_or_default();
+    let file = format!("{}{scale}", artifact.scenario.file);
     let mut suites = Vec::new();
     let mut expectations = TestSuite::new(format!("{file}: expectations"));
     for expectation in &artifact.expectations {
@@ -95,7 +96,8 @@ fn of_expectation(artifact: &RunArtifact, expectation: &Expectation, replayed: O
         let own = expectation.case.as_ref().map(|case| (case.variant.clone(), case.seed));
         // What is undecided has no run of its own.
         if let Some((file, (label, seed))) = replayed.zip(own.or_else(|| report::leading_case(artifact))) {
-            lines.push(format!("replay: {}", exhibit::replay_command(file, &label, seed)));
+            lines
+                .push(format!("replay: {}", artifact.at_scale(&exhibit::replay_command(file, &label, seed))));
         }
         status.set_description(lines.join("\n"));
         status

@@ -196,7 +196,7 @@ pub(super) fn judge(
         // Remarks that nobody reads are no reason to lose the result.
         let _ = writeln!(streams.err, "{remarks}");
     }
-    report_failures(scenario, campaign, replayed.as_deref(), streams)?;
+    report_failures(scenario, campaign, &artifact, replayed.as_deref(), streams)?;
     // Nobody wrote the expectations of a trial.
     let mut meaning = (exit == Exit::Met && file == new::TRIAL)
         .then_some("the cluster kept the guarantees of its settings");
@@ -264,6 +264,7 @@ fn advice(
 fn report_failures(
     scenario: &Scenario,
     campaign: &Campaign,
+    artifact: &RunArtifact,
     replayed: Option<&str>,
     streams: &mut Streams<'_>,
 ) -> io::Result<()> {
@@ -287,9 +288,9 @@ fn report_failures(
             writeln!(
                 streams.err,
                 "          to reproduce it: {}",
-                exhibit::replay_command(file, label, *seed)
+                artifact.at_scale(&exhibit::replay_command(file, label, *seed))
             )?;
-            let shrink = exhibit::command("shrink", file, label, *seed);
+            let shrink = artifact.at_scale(&exhibit::command("shrink", file, label, *seed));
             writeln!(streams.err, "          to shrink it:    {shrink}")?;
         }
     }

@@ -29,6 +29,7 @@ Examples:
   tribunal run leader-crash
   tribunal run leader-crash --seeds 1..20 --variant acks=1
   tribunal run my-scenario.toml
+  tribunal run production.toml --scale 5%
   tribunal run alerts --alerts rules.yml
   tribunal run scenarios/*.toml --no-report --junit junit.xml
   tribunal run steady --json > run.json
@@ -68,14 +69,17 @@ pub(super) struct How {
     #[command(flatten)]
     on: select::OnNetwork,
     #[command(flatten)]
+    at: select::AtScale,
+    #[command(flatten)]
     output: Output,
 }
 
 impl How {
-    /// The scenario with the version and the network of the command line. Problems go to stderr.
+    /// The scenario with the version, the scale and the network of the command line. Problems go to stderr.
     fn apply(&self, loaded: Loaded, streams: &mut Streams<'_>) -> io::Result<Option<Loaded>> {
         let again = |version| parse(&loaded.0.file_name, &with_kafka(&loaded.0.source, version));
-        let mut loaded = super::valid(self.kafka.map(again).unwrap_or(Ok(loaded)), streams)?;
+        let loaded = self.kafka.map(again).unwrap_or(Ok(loaded));
+        let mut loaded = super::valid(loaded.and_then(|loaded| self.at.apply(loaded)), streams)?;
         loaded.iter_mut().for_each(|loaded| self.on.apply(&mut loaded.0));
         Ok(loaded)
     }

@@ -4,9 +4,11 @@ use std::fmt;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
-use tribunal_scenario::Scenario;
-use tribunal_scenario::plan::Network;
+use tribunal_scenario::plan::{Network, Scale};
 use tribunal_scenario::seeds::{SEEDS_MAX, SeedSet};
+use tribunal_scenario::{Diagnostics, Scenario, parse, with_scale};
+
+use super::Loaded;
 
 /// A selection that does not fit the scenario: a sentence for stderr.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,6 +38,24 @@ impl OnNetwork {
     /// The network that a file says was used.
     pub(super) fn recorded(name: &str) -> OnNetwork {
         OnNetwork { network: Network::named(name) }
+    }
+}
+
+/// The flag `--scale`.
+#[derive(Args, Clone, Copy, Default, Debug)]
+pub(super) struct AtScale {
+    /// Run at this part of the scenario's rates, such as 5%. The result says nothing about capacity
+    #[arg(long, value_name = "PERCENT")]
+    pub(super) scale: Option<Scale>,
+}
+
+impl AtScale {
+    /// The scenario at that scale. Its text then has the scale, so whatever stores the text reproduces the run.
+    pub(super) fn apply(self, loaded: Loaded) -> Result<Loaded, Diagnostics> {
+        match self.scale.filter(|scale| *scale != loaded.0.run.scale) {
+            Some(scale) => parse(&loaded.0.file_name, &with_scale(&loaded.0.source, scale)),
+            None => Ok(loaded),
+        }
     }
 }
 

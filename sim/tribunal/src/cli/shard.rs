@@ -71,7 +71,11 @@ pub(super) fn execute(
         writeln!(streams.err, "tribunal: a bug in tribunal ended {failed}; `tribunal merge` shows which")?;
     }
     let exit = if ended < asked { Exit::Interrupted } else { Exit::Met };
-    print::<Head>(folder, shard, (known.len(), ended, asked), &scenario.name, exit, streams)?;
+    let title = match scenario.is_scaled() {
+        true => format!("{}, at {} of the rates", scenario.name, scenario.run.scale),
+        false => scenario.name.clone(),
+    };
+    print::<Head>(folder, shard, (known.len(), ended, asked), &title, exit, streams)?;
     Ok(exit)
 }
 

@@ -107,7 +107,7 @@ impl Header for Head {
         let (own, its) = (self.shard.of(), other.shard.of());
         if self.source != other.source {
             Some(format!(
-                "the scenarios ({} and {}) or the files that they include differ",
+                "the scenarios ({} and {}) or the files that they include differ, or --scale or --kafka does",
                 self.scenario, other.scenario
             ))
         } else if self.seeds != other.seeds {

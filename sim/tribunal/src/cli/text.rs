@@ -84,10 +84,11 @@ impl Page<'_> {
             planted => format!(", protocol {planted}"),
         };
         let partial = if artifact.run.partial { "  PARTIAL: interrupted" } else { "" };
+        let scale = artifact.scale().map(|scale| format!(", scale {scale}")).unwrap_or_default();
         let (network, version) = (&artifact.run.network, &artifact.run.engine_version);
         let facts = match &artifact.bench {
             Some(bench) => format!("{variants} × {seeds}, measured on cluster {}", bench.cluster_id),
-            None => format!("{variants} × {seeds}, {network} network, engine {version}{protocol}"),
+            None => format!("{variants} × {seeds}, {network} network, engine {version}{protocol}{scale}"),
         };
         let name = &artifact.scenario.name;
         let fits = name.chars().count() + facts.chars().count() + partial.len() + 2 <= style.width;
@@ -202,7 +203,7 @@ impl Page<'_> {
 
     /// The command that runs a variant with a seed again.
     fn replay(&self, (label, seed): &(String, u64)) -> Option<String> {
-        self.replayed.map(|file| exhibit::replay_command(file, label, *seed))
+        self.replayed.map(|file| self.artifact.at_scale(&exhibit::replay_command(file, label, *seed)))
     }
 
     /// What to do next; with the verdict in short if its first lines have scrolled away.
@@ -212,9 +213,10 @@ impl Page<'_> {
             drawn.push_str(&format!("report   {}\n", report.display()));
         }
         if let Some((file, (label, seed))) = self.replayed.zip(report::first_failure(self.artifact)) {
-            drawn.push_str(&format!("replay   {}\n", exhibit::replay_command(file, &label, seed)));
+            let command = self.artifact.at_scale(&exhibit::replay_command(file, &label, seed));
+            drawn.push_str(&format!("replay   {command}\n"));
             if let Some(what) = report::to_shrink(self.artifact) {
-                let command = exhibit::command("shrink", file, &label, seed);
+                let command = self.artifact.at_scale(&exhibit::command("shrink", file, &label, seed));
                 drawn.push_str(&format!("shrink   {command} --of {}\n", exhibit::quoted(what)));
             }
         }
@@ -225,7 +227,8 @@ impl Page<'_> {
                 None => format!("{} {}, explained at the top", headline.glyph, headline.word),
             };
             let alerts = self.artifact.alerts.as_ref().map(|trial| format!("; {}", trial.result()));
-            let short = short + &alerts.unwrap_or_default();
+            let scale = self.artifact.scale().map(|scale| format!("; at {scale} of the rates"));
+            let short = short + &alerts.unwrap_or_default() + &scale.unwrap_or_default();
             drawn.push_str(&format!("verdict  {}\n", hanging(&short, 9, style.width)));
         }
         let exit = format!("exit {}: {}", self.exit.code(), self.meaning.unwrap_or(self.exit.meaning()));

@@ -22,6 +22,7 @@ mod ports;
 mod programs;
 mod regressions;
 mod replay;
+mod scale;
 mod screen;
 mod secrets;
 mod serve;

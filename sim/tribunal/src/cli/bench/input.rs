@@ -8,7 +8,7 @@ use tribunal_engine::client::Security;
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_load::generated::{self, Driver, Generated, Overrides};
 use tribunal_load::real::{Cluster, Faults, HookFile, Options, Prepared};
-use tribunal_load::{Access, set_duration, set_rate};
+use tribunal_load::{Access, set_duration};
 use tribunal_results::format;
 use tribunal_scenario::Diagnostic;
 use tribunal_scenario::units::{self, SizeRange};
@@ -171,7 +171,7 @@ pub(super) fn prepare(
         if let Some(Rate(rate)) = arguments.rate.or((!is_written)
             .then_some(Rate((!generated.is_unlimited || bound.is_some()).then_some(generated.rate))))
         {
-            set_rate(plan, rate);
+            plan.set_rate(rate);
         }
         if let Some(size) = arguments.record_size {
             plan.producers.iter_mut().for_each(|table| table.value_size = SizeRange { min: size, max: size });
