@@ -43,7 +43,7 @@ pub(super) fn section(bench: &Bench) -> Markup {
     }
 }
 
-fn table(caption: &str, table: &TextTable) -> Markup {
+pub(super) fn table(caption: &str, table: &TextTable) -> Markup {
     let column = |(place, name): (usize, &&'static str)| if place == 0 { words(name) } else { numbers(name) };
     let body = html! {
         tbody {

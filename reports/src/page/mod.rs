@@ -18,6 +18,7 @@ mod latency;
 mod load;
 mod loss;
 mod metrics;
+mod operations;
 mod overview;
 mod parts;
 mod player;
@@ -148,6 +149,7 @@ fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
         (verdict::next_steps(artifact, shown.map(|(_, variant, exhibit)| (variant, exhibit))))
         (settings_read::section(artifact))
         @if let Some(bench) = &artifact.bench { (bench::section(bench)) }
+        (operations::section(artifact))
         (impact::section(artifact))
         (guarantees::section(artifact))
         (variants::section(artifact))
@@ -263,6 +265,7 @@ fn contents(artifact: &RunArtifact, shown: Option<Shown<'_>>) -> Markup {
                 @if artifact.alerts.is_some() { li { a href="#alerts" { "Alerts" } } }
                 @if shown.is_some_and(|(.., exhibit)| !exhibit.playback.steps.is_empty()) { li { a href="#player" { "Step by step" } } }
                 @if artifact.bench.is_some() { li { a href="#measurement" { "Measurement" } } }
+                @if operations::any(artifact) { li { a href="#operations" { "Operations" } } }
                 @if !artifact.variants.is_empty() { li { a href="#impact" { "Impact" } } }
                 li { a href="#guarantees" { "Guarantees" } }
                 li { a href="#variants" { "Variants" } }

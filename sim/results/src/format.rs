@@ -138,14 +138,29 @@ pub(crate) fn failure_rate_max(seeds: u64) -> String {
     format!("{}{THIN_SPACE}%", three_digits(300, seeds))
 }
 
-/// A size in bytes: `3.20 kB`, `1.05 MB`.
+/// A size in bytes: `3.20 kB`, `1.05 MB`, `2.00 TB`.
 #[must_use]
 pub fn bytes(value: u64) -> String {
     match value {
         0..1_000 => format!("{value}{THIN_SPACE}B"),
         1_000..999_500 => format!("{}{THIN_SPACE}kB", three_digits(value, 1_000)),
-        _ => format!("{}{THIN_SPACE}MB", three_digits(value, 1_000_000)),
+        999_500..999_500_000 => format!("{}{THIN_SPACE}MB", three_digits(value, 1_000_000)),
+        999_500_000..999_500_000_000 => format!("{}{THIN_SPACE}GB", three_digits(value, 1_000_000_000)),
+        _ => format!("{}{THIN_SPACE}TB", three_digits(value, 1_000_000_000_000)),
     }
+}
+
+/// A [`duration`] that may be long: `95.0 s`, `12.5 min`, `11.1 h`, `3.20 days`.
+#[must_use]
+pub fn long_duration(nanos: u64) -> String {
+    const MINUTE: u64 = 60_000_000_000;
+    let (size, unit) = match nanos / MINUTE {
+        0..3 => return duration(nanos),
+        3..120 => (MINUTE, "min"),
+        120..2_880 => (60 * MINUTE, "h"),
+        _ => (1_440 * MINUTE, "days"),
+    };
+    format!("{}{THIN_SPACE}{unit}", three_digits(nanos, size))
 }
 
 /// The sum of counts; saturates, because counts come from files.

@@ -26,6 +26,7 @@ pub mod group_figures;
 pub mod headline;
 mod impact;
 pub mod load_test;
+pub mod operations;
 mod readers;
 mod scale;
 mod sends;

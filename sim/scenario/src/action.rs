@@ -9,15 +9,16 @@
 use std::fmt;
 
 use tribunal_engine::config::Properties;
-use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::id::{TopicName, TopicPartition};
 
 use super::diagnostic::Sink;
 use super::disk_fault::{DiskFaultKind, DiskFaultPlan, FileKind};
 use super::distribution::Distribution;
 use super::file_loss::{FileLoss, FileLossKind};
-use super::limits::{BITS_MAX, FACTOR_MAX, PARTITIONS_MAX, TIMES_MAX};
+use super::limits::{BITS_MAX, BROKERS_MAX, FACTOR_MAX, PARTITIONS_MAX, TIMES_MAX};
 use super::plan::{Alteration, Altered, Injection};
 use super::read::Section;
+use super::reassignment::{FILE_KEY, Placement, TEXT_KEY};
 use super::request_fault::{RequestFault, RequestFaultKind};
 use super::schema::{Key, TableKeys, Type};
 use super::target::{Target, TargetExpr};
@@ -73,6 +74,8 @@ pub enum Action {
     PowerLoss,
     /// An orderly stop and, after the fault's duration, a start.
     Restart,
+    /// The same for one node after another, each when every ISR is complete again.
+    RollingRestart,
     /// The process stands still; its connections stay.
     Pause,
     /// Messages between the two sides are lost.
@@ -109,12 +112,12 @@ pub enum Action {
         /// So many times.
         factor: u32,
     },
-    /// The operator moves a partition to other replicas. Over when every one of them has all of it.
+    /// The operator moves partitions to other replicas. Over when every one of them has caught up.
     Reassign {
-        /// The partition.
-        partition: TopicPartition,
-        /// Where to, the preferred leader first.
-        replicas: Vec<NodeId>,
+        /// Which, and where to.
+        placement: Placement,
+        /// The replication throttle meanwhile, in bytes per second.
+        throttle: Option<u64>,
     },
     /// The operator asks for the preferred leader of a partition. Over when the controller has answered.
     MoveLeader(TopicPartition),
@@ -246,7 +249,7 @@ pub(crate) const KEYS: &TableKeys = &TableKeys::new(
             Type::Names("[target](../scenario-format.md#targets), or list of them"),
             "What the fault affects: \"broker 2\", \"leader(orders/0)\", \"all-brokers\"",
         )
-        .otherwise("required; `all-brokers` for faults by request")
+        .otherwise("required; `all-brokers` for `rolling-restart` and faults by request")
         .note("In a fault by request, these are the brokers that get the requests."),
         Key::new(
             "side-a",
@@ -274,13 +277,28 @@ pub(crate) const KEYS: &TableKeys = &TableKeys::new(
         )
         .default("\"all\""),
         Key::new("partition", Type::TEXT, "A topic partition, such as orders/0")
-            .otherwise("all; required for `reassign` and `move-leader`"),
+            .otherwise("all; required for `move-leader`, and for `reassign` without JSON"),
         Key::new("free", Type::SIZE, "Free space left on the disk").default("\"0B\""),
         Key::new("share", Type::PERCENTAGE, "Percentage of operations or requests that are affected")
             .default("\"100%\""),
         Key::new("bits", Type::Integer(1, BITS_MAX), "Number of bits to flip").default("1"),
         Key::new("replicas", Type::Replicas, "The new replicas, the preferred leader first")
-            .otherwise("required"),
+            .otherwise("required without JSON"),
+        Key::new(
+            FILE_KEY,
+            Type::TEXT,
+            "A file for kafka-reassign-partitions, or the output of its --generate",
+        )
+        .note("`log_dirs` has no effect."),
+        Key::new(TEXT_KEY, Type::TEXT, "The content of such a file"),
+        Key::new("brokers", Type::Integer(1, BROKERS_MAX), "Number of brokers to add").otherwise("required"),
+        Key::new(
+            "throttle",
+            Type::Text("bytes per second"),
+            "Replication throttle of each broker: \"50MB/s\"",
+        )
+        .otherwise("none")
+        .note("It is set and removed as by kafka-reassign-partitions."),
         Key::new("factor", Type::Integer(2, FACTOR_MAX), "Factor by which processing time grows")
             .otherwise("required"),
         Key::new("stagger", Type::Text("duration or range"), "Delay between one target and the next")
@@ -367,6 +385,17 @@ pub const TABLE: &[Row] = &[
         read: |sink, section, names| {
             validate::action::process(sink, section, names, Action::Restart, "be restarted")
         },
+    },
+    Row {
+        name: "rolling-restart",
+        meaning: "Restarts brokers one at a time, each down for `for`, the active controller last. Before each \
+                  restart and after the last, it waits until every ISR is complete. A broker that is back leads \
+                  its preferred partitions again.",
+        keys: &["target"],
+        hardware: Hardware::Legal,
+        ends_by_itself: true,
+        is: |action| matches!(action, Action::RollingRestart),
+        read: validate::operations::rolling_restart,
     },
     Row {
         name: "pause",
@@ -503,13 +532,33 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "reassign",
-        meaning: "Reassigns `partition` to `replicas`, such as [4, 2, 3], with the preferred leader first. \
-                  Ends when all of these replicas have caught up.",
-        keys: &["partition", "replicas"],
+        meaning: "Reassigns `partition` to `replicas`, such as [4, 2, 3], with the preferred leader first, \
+                  or the partitions of Kafka's JSON. Ends when all of these replicas have caught up.",
+        keys: &["partition", "replicas", FILE_KEY, TEXT_KEY, "throttle", "target"],
         hardware: Hardware::Legal,
         ends_by_itself: true,
-        is: |action| matches!(action, Action::Reassign { .. }),
-        read: validate::operate::reassign,
+        is: |action| matches!(action, Action::Reassign { placement: Placement::Given(_), .. }),
+        read: validate::operations::reassign,
+    },
+    Row {
+        name: "expand",
+        meaning: "Adds `brokers` brokers to those of [cluster], in its racks in turn. Then it spreads the replicas and \
+                  preferred leaders of all topics evenly, without reducing the racks of any partition.",
+        keys: &["brokers", "throttle", "target"],
+        hardware: Hardware::Legal,
+        ends_by_itself: true,
+        is: |action| matches!(action, Action::Reassign { placement: Placement::Expand, .. }),
+        read: validate::operations::expand,
+    },
+    Row {
+        name: "drain",
+        meaning: "Moves every replica off the target brokers, including those of internal topics, and keeps each \
+                  partition in as many racks as possible. The brokers keep running.",
+        keys: &["target", "throttle"],
+        hardware: Hardware::Legal,
+        ends_by_itself: true,
+        is: |action| matches!(action, Action::Reassign { placement: Placement::Drain, .. }),
+        read: validate::operations::drain,
     },
     Row {
         name: "move-leader",
@@ -671,9 +720,20 @@ impl Action {
                 let disks: Vec<String> = targets.0.iter().map(|host| format!("disk({host})")).collect();
                 format!("{fault} of {}", disks.join(", "))
             }
-            Action::Reassign { partition, replicas } => {
-                let replicas: Vec<String> = replicas.iter().map(ToString::to_string).collect();
-                format!("{name} {partition} to {}", replicas.join(", "))
+            Action::Reassign { placement, throttle } => {
+                let what = match placement {
+                    Placement::Given(all) => match all.first_key_value().filter(|_| all.len() == 1) {
+                        Some((partition, replicas)) => {
+                            let replicas: Vec<String> = replicas.iter().map(ToString::to_string).collect();
+                            format!("{partition} to {}", replicas.join(", "))
+                        }
+                        None => format!("{} partitions", all.len()),
+                    },
+                    Placement::Expand => format!("by {targets}"),
+                    Placement::Drain => format!("of {targets}"),
+                };
+                let throttle = throttle.map(|rate| format!(", throttled to {rate}B/s"));
+                format!("{name} {what}{}", throttle.unwrap_or_default())
             }
             Action::MoveLeader(partition) => format!("{name} of {partition}"),
             Action::SlowWork { factor } | Action::SlowCpu { factor } => {
@@ -732,6 +792,17 @@ impl Action {
             Action::AlterConfig(_) => Some("setting"),
             Action::Elsewhere { injection, .. } => injection.action.counts(),
             _ => None,
+        }
+    }
+
+    /// Whether it can move replicas or the leader of a partition.
+    #[must_use]
+    pub fn may_move(&self, partition: &TopicPartition) -> bool {
+        match self {
+            Action::Reassign { placement: Placement::Given(all), .. } => all.contains_key(partition),
+            Action::Reassign { .. } => true,
+            Action::MoveLeader(own) => own == partition,
+            _ => false,
         }
     }
 

@@ -1,6 +1,6 @@
 //! A scenario of several files as one text.
 //!
-//! A file may `include` others and name `properties-file`s. All of them together are one text: the scenario itself, then
+//! A file may `include` others and name settings files and reassignments. All of them together are one text: the scenario itself, then
 //! each other file behind a line `#:file NAME`, its name relative to the scenario's folder. Places in that text are
 //! places in files, so everything that points at text (problems, settings, the report) works for every file, and the
 //! text alone reproduces a run: [`Bundle::read`] finds the files of a text that carries them, without a disk.
@@ -14,7 +14,7 @@ use super::diagnostic::Sink;
 use super::limits::{FILE, FILES_MAX, VARIANTS_MAX};
 use super::plan::Scale;
 use super::tree::{self, Entry, Kind, Node, Table};
-use super::{FILE_MAX, secrets};
+use super::{FILE_MAX, reassignment, secrets};
 
 /// What a line starts with that another file follows.
 const MARK: &str = "#:file ";
@@ -116,7 +116,14 @@ impl Bundle {
         let (mut next, mut checked) = (0, BTreeSet::new());
         while let Some(file) = bundle.files.get(next).cloned() {
             next += 1;
-            for name in bundle.named_by(&file) {
+            let [names, reassignments] = bundle.named_by(&file);
+            for name in reassignments {
+                if bundle.file(&name).is_none() && !bundle.missing.contains_key(&name) {
+                    // Only what is read of it is kept.
+                    bundle.add(name, &|name| Ok(reassignment::json(&reassignment::parse(&read(name)?)?)));
+                }
+            }
+            for name in names {
                 // A file can have `#` in its name.
                 let without_choice =
                     split_choice(&name).map(|(file, _)| file.to_owned()).filter(|file| !is_scenario(file));
@@ -221,10 +228,10 @@ impl Bundle {
         tree::parse(&[&" ".repeat(file.at.start), content].concat(), sink)
     }
 
-    /// Names of the files that a file names.
-    fn named_by(&self, file: &File) -> Vec<String> {
+    /// Names of the files that a file names: scenarios and settings, and reassignments.
+    fn named_by(&self, file: &File) -> [Vec<String>; 2] {
         if !is_scenario(&file.name) {
-            return Vec::new();
+            return Default::default();
         }
         let mut scratch = Sink::new(&self.text);
         let table = self.tree(file, &mut scratch);
@@ -233,10 +240,19 @@ impl Bundle {
             written.extend(includes.node.array().into_iter().flatten().filter_map(Node::text));
         }
         for key in WITH_PROPERTIES {
-            table.get(key).into_iter().for_each(|entry| properties_files(&entry.node, &mut written));
+            table
+                .get(key)
+                .into_iter()
+                .for_each(|entry| files_of("properties-file", &entry.node, &mut written));
         }
-        let each = written.into_iter().flat_map(|written| of_variants(written, table.get("matrix")));
-        each.filter_map(|written| resolved(&file.name, &written).ok()).collect()
+        let mut reassignments = Vec::new();
+        for entry in ["fault", "matrix"].into_iter().filter_map(|key| table.get(key)) {
+            files_of(reassignment::FILE_KEY, &entry.node, &mut reassignments);
+        }
+        [written, reassignments].map(|written| {
+            let each = written.into_iter().flat_map(|written| of_variants(written, table.get("matrix")));
+            each.filter_map(|written| resolved(&file.name, &written).ok()).collect()
+        })
     }
 }
 
@@ -264,12 +280,14 @@ pub(crate) fn is_scenario(name: &str) -> bool {
     name.is_empty() || name.ends_with(".toml")
 }
 
-fn properties_files<'n>(node: &'n Node, found: &mut Vec<&'n str>) {
+/// Collects the values of `key` at any depth.
+fn files_of<'n>(key: &str, node: &'n Node, found: &mut Vec<&'n str>) {
+    node.array().into_iter().flatten().for_each(|node| files_of(key, node, found));
     let Kind::Table(table) = &node.kind else { return };
     for entry in &table.entries {
         match entry.node.text() {
-            Some(name) if entry.key == "properties-file" => found.push(name),
-            _ => properties_files(&entry.node, found),
+            Some(name) if entry.key == key => found.push(name),
+            _ => files_of(key, &entry.node, found),
         }
     }
 }

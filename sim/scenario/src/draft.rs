@@ -10,11 +10,13 @@ use toml_writer::ToTomlKey as _;
 use tribunal_engine::config::Properties;
 use tribunal_settings::Version;
 
+use super::action::Action;
 use super::bundle::Bundle;
 use super::diagnostic::{Sink, Span};
 use super::matrix::{CHANGEABLE, Matrix};
-use super::plan::{Client, Commit, Origin, Scale};
+use super::plan::{Client, Commit, FaultPlan, Origin, Scale};
 use super::read::Section;
+use super::reassignment::{self, Placement};
 use super::tree::{self, Kind, Node};
 use super::{Plan, Scenario, counted, include, parse, with_scale};
 
@@ -53,7 +55,27 @@ impl Draft {
         }
         let plan = written.as_ref().map_or(plan, |(scenario, _)| &scenario.variants[variant]);
         plan.each_site().for_each(|site| draft.take_settings_from(site));
+        plan.faults.iter().for_each(|fault| draft.take_reassignments_from(fault));
         draft
+    }
+
+    /// Writes the JSON in place of the name of its file.
+    fn take_reassignments_from(&mut self, fault: &FaultPlan) {
+        let Some(table) = self.table_mut(&["fault", &fault.name]) else { return };
+        let tables: Vec<&mut Table> = match table.contains_key("pick") {
+            true => {
+                let picks = table.get_mut("pick").and_then(Value::as_array_mut).into_iter().flatten();
+                picks.filter_map(Value::as_table_mut).collect()
+            }
+            false => vec![table],
+        };
+        for (table, injection) in tables.into_iter().zip(&fault.injections) {
+            if let Action::Reassign { placement: Placement::Given(all), .. } = &injection.as_written().action
+                && table.remove(reassignment::FILE_KEY).is_some()
+            {
+                table.insert(reassignment::TEXT_KEY.to_owned(), reassignment::json(all).trim_end().into());
+            }
+        }
     }
 
     /// Each site has its own merged settings, so those of `[cluster]` that are in a file or a text go into every site.

@@ -55,7 +55,10 @@ pub fn parse_in(
             })
             .and_then(|bytes| match file.ends_with(".toml") {
                 true => text::unicode(&bytes).map_err(|error| error.to_string()),
-                false => tribunal_settings::decode(file, &bytes),
+                false => text::unicode(&bytes)
+                    .ok()
+                    .filter(|text| super::reassignment::is_one(text))
+                    .map_or_else(|| tribunal_settings::decode(file, &bytes), Ok),
             })
     })
 }

@@ -35,6 +35,7 @@ mod overlay;
 pub mod plan;
 pub mod profile;
 mod read;
+pub mod reassignment;
 mod render;
 pub mod request_fault;
 pub mod schema;

@@ -8,7 +8,7 @@ use super::FILE_MAX;
 use super::codes::{self, Code};
 use super::plan::Scale;
 use super::seeds::SEEDS_MAX;
-use super::units::{DURATION_MAX, SIZE_MAX};
+use super::units::{DATA_MAX, DURATION_MAX, SIZE_MAX};
 
 /// One file of a scenario, and also all its files together.
 pub(crate) const FILE: FileLimit = FileLimit { kind: "a scenario", bytes: FILE_MAX as u64, streams: false };
@@ -165,6 +165,12 @@ pub fn all() -> Vec<Limit> {
             RANGE,
         ),
         Limit::new("Size of a value", &format!("{} MiB", VALUE_SIZE_MAX >> 20), &["value-size"], RANGE),
+        Limit::new(
+            "Data that a broker or a topic already holds",
+            &format!("{} TB", DATA_MAX / 1_000_000_000_000),
+            &["data-per-broker", "data"],
+            RANGE,
+        ),
         Limit::new("Any other size", &format!("{} GiB", SIZE_MAX >> 30), &[], RANGE),
         Limit::new("Distinct keys of a producer", &KEYS_MAX, &["keys", "distinct"], RANGE),
         Limit::new("Exponent of a Zipf distribution", &EXPONENT_MAX, &["skew"], &[codes::UNKNOWN_WORD]),

@@ -33,6 +33,9 @@ pub(crate) fn hide(text: &str) -> String {
 
 /// The text of one file.
 pub(crate) fn hide_file(name: &str, text: &str) -> String {
+    if super::reassignment::is_plain(text) {
+        return text.to_owned();
+    }
     if !is_scenario(name) {
         return without_secrets(name, text);
     }

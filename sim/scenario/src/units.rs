@@ -13,6 +13,8 @@ use super::diagnostic::{TextProblem, list, nearest};
 pub const DURATION_MAX: Duration = Duration::from_secs(1_000 * 3_600);
 /// Largest size a scenario can name: 1 TiB.
 pub const SIZE_MAX: u64 = 1 << 40;
+/// Most data that a broker or a topic can already hold: 1 000 TB.
+pub(crate) const DATA_MAX: u64 = 1_000_000_000_000_000;
 
 const DURATIONS: &[(&str, u64)] = &[
     ("ns", 1),
@@ -260,15 +262,24 @@ fn duration_of_one(text: &str) -> Result<Duration, TextProblem> {
 /// # Errors
 /// What is wrong and where in the text.
 pub fn size(text: &str) -> Result<u64, TextProblem> {
+    size_in(text, SIZES, (SIZE_MAX, "1024GiB"))
+}
+
+/// The same for data that is not simulated, which can be `2TB`.
+pub(crate) fn data_size(text: &str) -> Result<u64, TextProblem> {
+    size_in(text, &[SIZES, &[("TB", 1_000_000_000_000), ("TiB", 1 << 40)]].concat(), (DATA_MAX, "1000TB"))
+}
+
+fn size_in(text: &str, units: &[(&str, u64)], (max, shown): (u64, &str)) -> Result<u64, TextProblem> {
     let quantity = Quantity::read(text, "size", "`200B` or `2KiB`")?;
     if quantity.unit.is_empty() {
         return Err(bare_number(text, &format!("`{text}B` or `{text}KiB`")));
     }
-    let scale = unit_of(&quantity, text, SIZES, "size")?;
-    quantity.scaled(scale).filter(|bytes| *bytes <= SIZE_MAX).ok_or_else(|| {
+    let scale = unit_of(&quantity, text, units, "size")?;
+    quantity.scaled(scale).filter(|bytes| *bytes <= max).ok_or_else(|| {
         TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is not a supported size"))
             .label("too large, or not a whole number of bytes")
-            .help("sizes are whole bytes up to 1024GiB")
+            .help(format!("sizes are whole bytes up to {shown}"))
     })
 }
 

@@ -40,8 +40,9 @@ pub fn prove(scenario: &Scenario, campaign: &mut Campaign, runner: &Runner<'_>) 
                     other => other.map(|place| found.suspects[place].clone()),
                 };
         }
-        if found.setting.is_none() && plan.topics.iter().any(TopicPlan::is_throttled) {
-            let rates = &plan.cluster.config.throttle;
+        let throttled = plan.with_throttles();
+        if found.setting.is_none() && throttled.topics.iter().any(TopicPlan::is_throttled) {
+            let rates = &throttled.cluster.config.throttle;
             let throttles = [
                 ("leader.replication.throttled.rate", rates.leader_rate),
                 ("follower.replication.throttled.rate", rates.follower_rate),

@@ -6,7 +6,6 @@ use std::time::Duration;
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
-use tribunal_scenario::action::Action;
 
 use super::{FinishedRun, Pending};
 use crate::checker::Allowance;
@@ -80,13 +79,11 @@ impl<'a, 'r> Ending<'a, 'r> {
         let unfinished =
             self.run.faults.iter().filter(|fault| fault.began.is_some() && fault.ended.is_none());
         let copies = unfinished.map(|fault| {
-            match fault.planned(self.run.plan).map(|(_, injection)| &injection.action) {
-                Some(Action::Reassign { partition, replicas }) => self
-                    .run
-                    .partition(partition)
-                    .is_some_and(|state| replicas.iter().any(|replica| self.catches_up(state, *replica))),
-                _ => false,
-            }
+            let mut moves = self.run.view.hits.assignment(self.run.plan, fault).into_iter().flatten();
+            moves.any(|(partition, replicas)| {
+                let state = self.run.partition(partition);
+                state.is_some_and(|state| replicas.iter().any(|replica| self.catches_up(state, *replica)))
+            })
         });
         copies.min() == Some(true)
     }

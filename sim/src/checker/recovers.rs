@@ -21,7 +21,6 @@ use std::time::Duration;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::variant::Flushes;
 use tribunal_scenario::Guarantee;
-use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::{ConsumerPlan, RECORD_BYTES};
 
 use super::backlog::{Ending, Writes, settled, waiting_within_quota};
@@ -205,10 +204,10 @@ fn time_for_throttle(run: &FinishedRun<'_>, pending: &[Pending]) -> Duration {
     let throttled = run.plan.topics.iter().filter(|it| it.is_throttled());
     let mut copies: BTreeMap<_, u64> =
         throttled.map(|it| (&it.name, it.replication.unsigned_abs().into())).collect();
-    for injection in run.plan.faults.iter().flat_map(|fault| &fault.injections) {
-        if let Action::Reassign { partition, replicas } = &injection.action
-            && let Some(copies) = copies.get_mut(&partition.topic)
-        {
+    for (partition, replicas) in
+        run.faults.iter().filter_map(|it| run.view.hits.assignment(run.plan, it)).flatten()
+    {
+        if let Some(copies) = copies.get_mut(&partition.topic) {
             *copies = (*copies).max(replicas.len() as u64);
         }
     }

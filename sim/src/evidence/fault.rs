@@ -6,7 +6,11 @@ use std::fmt;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
+use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::{FaultPlan, Injection};
+use tribunal_scenario::reassignment::{Assignment, Placement};
+
+use super::operation::{Transfer, UnfinishedRoll};
 
 /// Whom or what a fault hit.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -148,9 +152,23 @@ pub struct Hits {
     pub turns: BTreeMap<String, Vec<Turn>>,
     /// The sides of each fault of the network. The record's targets are side a of a partition, and both ends of a link.
     pub sides: BTreeMap<String, Sides>,
+    /// What each reassignment copied.
+    pub transfers: BTreeMap<String, Transfer>,
+    /// The rolling restarts that the end of the load cut short.
+    pub rolls: BTreeMap<String, UnfinishedRoll>,
 }
 
 impl Hits {
+    /// Where a fault moved partitions, if it is a reassignment.
+    #[must_use]
+    pub fn assignment<'a>(&'a self, plan: &'a Plan, fault: &FaultRecord) -> Option<&'a Assignment> {
+        match &fault.planned(plan)?.1.action {
+            Action::Reassign { placement: Placement::Given(all), .. } => Some(all),
+            Action::Reassign { .. } => Some(&self.transfers.get(&fault.label())?.assignment),
+            _ => None,
+        }
+    }
+
     /// When a fault began for one target, and when it ended if it did; `None` if it did not hit that one.
     #[must_use]
     pub fn time_of(&self, fault: &FaultRecord, target: &FaultTarget) -> Option<(Instant, Option<Instant>)> {

@@ -5,5 +5,6 @@ pub mod damage;
 pub mod fault;
 pub mod history;
 pub mod metrics;
+pub mod operation;
 pub mod traffic;
 pub mod view;

@@ -51,7 +51,11 @@ impl<'a> Blame<'a> {
                     return None;
                 }
                 let force = match &fault.planned(plan)?.1.action {
-                    Action::Crash | Action::PowerLoss | Action::LoseFiles(_) | Action::Restart => 2,
+                    Action::Crash
+                    | Action::PowerLoss
+                    | Action::LoseFiles(_)
+                    | Action::Restart
+                    | Action::RollingRestart => 2,
                     action => u8::from(!action.only_slows() && !action.is_of_clocks()),
                 };
                 Some(Hit { fault: index, from, until: until.unwrap_or(end), force })

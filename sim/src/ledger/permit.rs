@@ -28,7 +28,6 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_engine::variant::{EligibleLeaders, LastResort, TransactionProtocol};
 use tribunal_scenario::Plan;
-use tribunal_scenario::action::Action;
 use tribunal_scenario::file_loss::FileLossKind;
 use tribunal_scenario::plan::{Reached, Stops};
 
@@ -372,11 +371,8 @@ fn lasting(
         Obstacle::TooFewReplicas => None,
         Obstacle::NoLeader(_) if !is_reassigned(plan, log) => None,
         Obstacle::NoLeader(eligible) => {
-            let moves = evidence.faults.iter().filter_map(|fault| match &fault.planned(plan)?.1.action {
-                Action::Reassign { partition, replicas } if partition == log => {
-                    Some((fault.ended?, replicas))
-                }
-                _ => None,
+            let moves = evidence.faults.iter().filter_map(|fault| {
+                Some((fault.ended?, evidence.view.hits.assignment(plan, fault)?.get(log)?))
             });
             let (_, replicas) = moves.filter(|(ended, _)| *ended <= until).max_by_key(|(ended, _)| *ended)?;
 

@@ -55,6 +55,7 @@ impl<'a> LogSettings<'a> {
 /// Whether a fault may give the partition another number of replicas.
 pub(super) fn is_reassigned(plan: &Plan, log: &TopicPartition) -> bool {
     let mut injections = plan.faults.iter().flat_map(|fault| &fault.injections);
-    injections
-        .any(|injection| matches!(&injection.action, Action::Reassign { partition, .. } if partition == log))
+    injections.any(|injection| {
+        matches!(injection.action, Action::Reassign { .. }) && injection.action.may_move(log)
+    })
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tribunal_results::Cause;
 use tribunal_results::artifact::{
-    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LimitReached,
+    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Impact, Latency, LimitReached,
     LongestOutage, RecoveryTime, Refusal, Slowed, Spread, Spreads, StreamFigures, Throughput,
     TransactionFigures, Variant, WorstSeed,
 };
@@ -57,6 +57,15 @@ fn same_but_for_faults(one: &Plan, other: &Plan) -> bool {
             .zip(&other.sites.others)
             .all(|(one, other)| same_but_for_faults(one, other))
         && one.protocol == other.protocol
+        && (!same_events(one, other) || throttles(one).eq(throttles(other)))
+}
+
+/// The operator chooses them, although they are keys of faults.
+fn throttles(plan: &Plan) -> impl Iterator<Item = Option<u64>> {
+    plan.faults.iter().flat_map(|fault| &fault.injections).map(|one| match one.as_written().action {
+        Action::Reassign { throttle, .. } => throttle,
+        _ => None,
+    })
 }
 
 /// Whether two plans differ only in conditions: the load, the hardware and the faults.
@@ -65,6 +74,8 @@ fn same_choices(one: &Plan, other: &Plan) -> bool {
     let (cluster, like) = (&mut other.cluster, one.cluster.clone());
     (cluster.profile, cluster.network, cluster.cpu) = (like.profile, like.network, like.cpu);
     (cluster.disk, cluster.on_power_loss) = (like.disk, like.on_power_loss);
+    cluster.data_per_broker = like.data_per_broker;
+    other.topics.iter_mut().zip(&one.topics).for_each(|(topic, like)| topic.data = like.data);
     for (producer, like) in other.producers.iter_mut().zip(&one.producers) {
         (producer.count, producer.rate, producer.keys) = (like.count, like.rate, like.keys);
         (producer.value_size, producer.compresses_to) = (like.value_size, like.compresses_to);
@@ -170,8 +181,17 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
             .map(|(producer, one)| (producer.clone(), throughput(one)))
             .collect(),
         costs: Costs::default(),
-        impact: totals.impact.clone(),
+        impact: impact(totals),
     }
+}
+
+/// With the latency during each operation, over all runs.
+fn impact(totals: &Totals) -> Impact {
+    let mut impact = totals.impact.clone();
+    for (fault, operation) in &mut impact.operations {
+        operation.latency = totals.latency.during.get(fault).map(percentiles).unwrap_or_default();
+    }
+    impact
 }
 
 fn stream(measured: &measure::StreamFigures) -> StreamFigures {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::id::NodeId;
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::{Altered, Injection, Trigger};
+use tribunal_scenario::reassignment::Placement;
 use tribunal_scenario::target::Target;
 
 use super::trigger::observable;
@@ -78,6 +79,13 @@ pub(crate) fn needs(plan: &Plan) -> Result<Needs, String> {
     Ok(needs)
 }
 
+fn own_partition(partition: &TopicPartition) -> Result<(), String> {
+    match partition.topic.is_internal() {
+        true => Err(format!("moves {partition}, and `bench` touches only its own topics")),
+        false => Ok(()),
+    }
+}
+
 impl Needs {
     fn add(&mut self, plan: &Plan, fault: &str, injection: &Injection) -> Result<(), String> {
         let action = &injection.action;
@@ -90,14 +98,33 @@ impl Needs {
             {
                 return Err("compacts a topic, which `bench` cannot verify".to_owned());
             }
-            Action::Reassign { partition, .. } | Action::MoveLeader(partition)
-                if partition.topic.is_internal() =>
-            {
-                return Err(format!("moves {partition}, and `bench` touches only its own topics"));
+            Action::Reassign { throttle: Some(_), .. } => {
+                return Err(
+                    "has a `throttle`, which changes settings of brokers, and `bench` never does".to_owned()
+                );
             }
-            Action::Reassign { replicas, .. } => {
-                self.brokers.extend(replicas.iter().filter(|id| !plan.late_brokers().contains(id)));
+            Action::Reassign { placement: Placement::Given(all), .. } => {
+                all.keys().try_for_each(own_partition)?;
+                let late = plan.late_brokers();
+                self.brokers.extend(all.values().flatten().filter(|id| !late.contains(id)));
+                self.notes.extend(plan.has_data().then(|| {
+                    format!("Fault {fault} moves only what the load writes, and is not extrapolated.")
+                }));
             }
+            Action::Reassign { .. } => {
+                return Err(format!(
+                    "is `{}`, which moves all topics, and `bench` touches only its own",
+                    action.name()
+                ));
+            }
+            Action::RollingRestart => {
+                return Err(
+                    "is a `rolling-restart`, which waits for all topics, and `bench` watches only its own. \
+                    Use `restart` with `stagger`, or restart the brokers yourself with --watch"
+                        .to_owned(),
+                );
+            }
+            Action::MoveLeader(partition) => own_partition(partition)?,
             _ if is_operation(action) => {}
             _ => {
                 let targets = sides(injection).concat();

@@ -65,6 +65,8 @@ pub(crate) struct Firing {
     pub(crate) fault: usize,
     pub(crate) injection: usize,
     pub(crate) span: Span,
+    /// Whether it succeeded, and ended before the load did.
+    pub(crate) is_whole: bool,
     /// When it was active on each of its targets: until its end was begun.
     pub(crate) turns: Vec<Span>,
     pub(crate) nodes: Vec<NodeId>,
@@ -155,6 +157,7 @@ impl<P: Platform> Injector<'_, P> {
             fault,
             injection,
             span: Span { start, end: start },
+            is_whole: false,
             turns: Vec::new(),
             nodes: Vec::new(),
             silent: Vec::new(),
@@ -200,6 +203,7 @@ impl<P: Platform> Injector<'_, P> {
             }
         }
         firing.span.end = self.director.now();
+        firing.is_whole = firing.failure.is_none() && !self.director.is_load_over.get();
         self.director.active_faults.update(|(count, _)| (count - 1, firing.span.end));
         firing
     }

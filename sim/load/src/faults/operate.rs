@@ -10,6 +10,7 @@ use tribunal_engine::message::{
 };
 use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::{Alteration, Altered};
+use tribunal_scenario::reassignment::Placement;
 
 use super::Injector;
 use crate::run::TICK;
@@ -61,20 +62,22 @@ impl<P: Platform> Injector<'_, P> {
                         .map(|all| all.partitions.iter().map(|one| one.error).chain([all.error]).collect()),
                 )
             }
-            Action::Reassign { partition, replicas } => {
-                let moves =
-                    vec![Reassignment { partition: own(partition), replicas: Some(replicas.clone()) }];
-                let outcome = admin.alter_partition_reassignments(moves).await;
+            Action::Reassign { placement: Placement::Given(assignment), .. } => {
+                let moves = assignment.iter().map(|(partition, replicas)| Reassignment {
+                    partition: own(partition),
+                    replicas: Some(replicas.clone()),
+                });
+                let outcome = admin.alter_partition_reassignments(moves.collect()).await;
                 accepted(
                     outcome
                         .map(|all| all.partitions.iter().map(|one| one.error).chain([all.error]).collect()),
                 )?;
                 let has_moved = || {
                     let view = director.view.borrow();
-                    workload
-                        .place(partition)
-                        .and_then(|place| view.partitions.get(&place))
-                        .is_some_and(|seen| seen.replicas == *replicas)
+                    assignment.iter().all(|(partition, replicas)| {
+                        let seen = workload.place(partition).and_then(|place| view.partitions.get(&place));
+                        seen.is_some_and(|seen| seen.replicas == *replicas)
+                    })
                 };
                 while !has_moved() && director.during_load_until(Some(director.now().after(TICK))).await {}
                 Ok(())

@@ -458,8 +458,10 @@ impl Prepared {
 fn without_faults(scenario: &mut Scenario) {
     use tribunal_scenario::expr::{Quantity, Window};
     let is_about_a_fault = |(quantity, window): &(&Quantity, Option<&Window>)| {
-        matches!(quantity, Quantity::Rto(_) | Quantity::LostBy(_))
-            || matches!(window, Some(Window::During(_)))
+        matches!(
+            quantity,
+            Quantity::Rto(_) | Quantity::LostBy(_) | Quantity::Duration(_) | Quantity::Moved(_)
+        ) || matches!(window, Some(Window::During(_)))
     };
     for plan in &mut scenario.variants {
         plan.faults.clear();

@@ -20,7 +20,7 @@ pub(crate) fn is_measured(quantity: &Quantity) -> bool {
             true
         }
         Q::Isr(_) | Q::Epoch(_) | Q::Lag(_) | Q::Repeated(_) | Q::Rto(_) | Q::Unavailable(_) => true,
-        Q::Lost | Q::LostBy(_) | Q::Percentile(..) | Q::Max(MaxOf::Metric(_)) => true,
+        Q::Lost | Q::LostBy(_) | Q::Duration(_) | Q::Percentile(..) | Q::Max(MaxOf::Metric(_)) => true,
         _ => false,
     }
 }
@@ -128,6 +128,12 @@ impl Facts for Judgement<'_> {
                 return time(self.latency(*metric, window)?.figure(quantity));
             }
             Quantity::Time => return time(Some(run.end.since(run.schedule.start))),
+            Quantity::Duration(fault) => {
+                // The end of the load cuts a fault short, and the wait for a reassignment.
+                let own = || self.periods.iter().filter(|period| period.plan.name == *fault);
+                let is_whole = own().all(|period| period.firing.is_whole);
+                return time(own().map(|period| period.firing.span.length()).max().filter(|_| is_whole));
+            }
             Quantity::Rto(fault) => {
                 let periods = self
                     .periods

@@ -22,6 +22,9 @@ pub struct Impact {
     pub faults: BTreeMap<String, Account>,
     /// The rest of the time.
     pub outside_faults: Account,
+    /// The rolling restarts and reassignments, by the name of their fault.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub operations: BTreeMap<String, super::Operation>,
 }
 
 /// What happened in some time.
@@ -193,6 +196,14 @@ impl Impact {
         self.outside_faults.add(&other.outside_faults);
         for (fault, account) in &other.faults {
             self.faults.entry(fault.clone()).or_default().add(account);
+        }
+        other.operations.iter().for_each(|(fault, operation)| self.add_operation(fault, operation));
+    }
+
+    /// Keeps the operation of a fault that went worst.
+    pub fn add_operation(&mut self, fault: &str, operation: &super::Operation) {
+        if self.operations.get(fault).is_none_or(|known| known.severity() < operation.severity()) {
+            self.operations.insert(fault.to_owned(), operation.clone());
         }
     }
 }

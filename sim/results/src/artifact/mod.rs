@@ -20,6 +20,7 @@ mod loss;
 mod metrics;
 mod older;
 mod older_impact;
+mod operation;
 mod playback;
 mod sites;
 mod stored;
@@ -43,6 +44,7 @@ pub use impact::{Account, Behind, ClientImpact, ClientKind, ClusterImpact, Ended
 pub use load::{Backlog, LimitReached, Throughput};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use metrics::{MetricSeries, Metrics};
+pub use operation::{Extrapolation, Obstacle, ObstacleKind, Operation, OperationEnd};
 pub use playback::{MemberAtStep, Playback, PlaybackStep, RecordAtStep, ReplicaAtStep, StepTable};
 use serde::{Deserialize, Serialize};
 pub use sites::{ExposurePoint, ExposureTrack, Failover, MirrorFigures, SiteFigures, SiteLoss, Tally};

@@ -109,6 +109,20 @@ static BLOCKED: Measure = Measure {
     ..STOP
 };
 
+static OPERATIONS: Measure = Measure {
+    margin: HALF,
+    total: |variant| {
+        (!variant.figures.impact.operations.is_empty()).then(|| variant.obstacles().count() as u64)
+    },
+    says: |_, unfinished| match unfinished {
+        0 => "had no operation that could not finish".to_owned(),
+        _ => format!("did not finish {} under the load", format::plural(unfinished, "operation")),
+    },
+    print: |unfinished| format::plural(unfinished, "unfinished operation"),
+    problem_from: Some(1),
+    ..STOP
+};
+
 static FAILED_SENDS: Measure = Measure {
     priority: Priority::Availability,
     margin: Margin { percent: 25, absolute: 0 },
@@ -372,13 +386,14 @@ static CROSS_RACK: Measure = Measure {
     problem_from: None,
 };
 
-static MEASURES: [&Measure; 22] = [
+static MEASURES: [&Measure; 23] = [
     &ENDED,
     &FAILED_SENDS,
     &FAILED_TRANSACTIONS,
     &PRODUCER_BACKLOG,
     &THROUGHPUT,
     &CONSUMER_BACKLOG,
+    &OPERATIONS,
     &CATCH_UP,
     &LATE,
     &BLOCKED,

@@ -3,7 +3,9 @@
 use std::cmp::Reverse;
 
 use super::{Word, extent};
-use crate::artifact::{ClientImpact, ClientKind, GuaranteeVerdict, Outcome, RunArtifact, Stop, Variant};
+use crate::artifact::{
+    ClientImpact, ClientKind, GuaranteeVerdict, ObstacleKind, Outcome, RunArtifact, Stop, Variant,
+};
 use crate::sends::{failed_of, failed_share, failures};
 use crate::variant::{FIRST_QUESTION, is_of_progress, with};
 use crate::violations::{elsewhere, explanation, happened, leading};
@@ -84,6 +86,9 @@ impl<'a> Scope<'_, 'a> {
             failed,
             stuck,
             no_progress,
+            self.obstacle(ObstacleKind::Refused, Rank::Ended, Word::Stuck),
+            self.obstacle(ObstacleKind::Stuck, Rank::Ended, Word::Stuck),
+            self.obstacle(ObstacleKind::TooSlow, Rank::Slow, Word::TooSlow),
             self.behind(),
             self.replication_behind(),
             self.failed_transactions(true)
@@ -91,6 +96,7 @@ impl<'a> Scope<'_, 'a> {
                 .or_else(|| self.failed_transactions(false)),
             self.blocked().or_else(|| self.unsent()),
             self.outage(),
+            self.obstacle(ObstacleKind::Undecided, Rank::Undecided, Word::Undecided),
             self.untested().or_else(|| self.undecided().or_else(|| self.waiting()).filter(|_| !has_ended)),
         ];
         let doubts = self.artifact.bench.iter().flat_map(crate::artifact::Bench::doubts);
@@ -229,9 +235,22 @@ impl<'a> Scope<'_, 'a> {
         Some(Finding::new(Rank::Slow, Word::TooSlow, Some(variant), &sentence).because(cause.join(" ")))
     }
 
+    /// An operation that does not get to its end under the load.
+    fn obstacle(self, kind: ObstacleKind, rank: Rank, word: Word) -> Option<Finding<'a>> {
+        self.variants.iter().find_map(|variant| {
+            let obstacle = variant.obstacles().find(|obstacle| obstacle.kind == kind)?;
+            let sentence = match variant.label.as_str() {
+                "" => format::sentence(&obstacle.why.text),
+                label => format::sentence(&format!("with {label}, {}", obstacle.why.text)),
+            };
+            Some(Finding::new(rank, word, Some(variant), &sentence).because(obstacle.remedy.clone()))
+        })
+    }
+
     fn replication_behind(self) -> Option<Finding<'a>> {
         self.variants.iter().find_map(|variant| {
-            let why = variant.figures.impact.whole.cluster.behind.as_ref()?;
+            let why = variant.figures.impact.whole.cluster.behind.as_ref();
+            let why = why.filter(|why| variant.obstacles().all(|obstacle| obstacle.why != **why))?;
             let sentence = format!("Replication was too slow{}. {why}", with(variant));
             Some(Finding::new(Rank::Slow, Word::TooSlow, Some(variant), &sentence))
         })
@@ -431,9 +450,9 @@ impl<'a> Scope<'_, 'a> {
     pub(super) fn extent(self, told: Option<u64>) -> Vec<String> {
         let variant =
             self.variants.iter().rev().max_by_key(|variant| variant.figures.impact.whole.longest_stop());
-        variant
-            .and_then(|variant| extent::stopped(variant, told))
+        crate::operations::sentences(self.variants)
             .into_iter()
+            .chain(variant.and_then(|variant| extent::stopped(variant, told)))
             .chain(extent::latency(self.variants).filter(|_| !self.artifact.is_scaled()))
             .collect()
     }

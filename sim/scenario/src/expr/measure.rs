@@ -94,6 +94,10 @@ pub enum Quantity {
     RpoTime(String),
     /// How many watchdogs report something.
     Slow,
+    /// From the start of a fault to its end.
+    Duration(String),
+    /// The bytes that new replicas copied in a reassignment.
+    Moved(String),
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -373,6 +377,22 @@ pub(super) const TABLE: &[Row] = &[
         "recovery time: from the fault's start until every affected partition acknowledges a new record that is not lost later; the longest, if the fault repeats. For special cases, see Recovery time in docs/measures.md"
     ),
     row!(
+        "duration",
+        Duration,
+        Fault,
+        Duration,
+        false,
+        "time from the start of a fault or an operation to its end; the longest, if it repeats. A reassignment is extrapolated to the data that the cluster already holds"
+    ),
+    row!(
+        "moved",
+        Moved,
+        Fault,
+        Count,
+        false,
+        "number of bytes that new replicas copied in a `reassign`, `expand` or `drain`, extrapolated in the same way"
+    ),
+    row!(
         "unavailable",
         Unavailable,
         Partition,
@@ -527,6 +547,16 @@ impl Quantity {
         match (self, self.row()) {
             (Quantity::Max(MaxOf::Quantity(quantity)), _) => quantity.group(),
             (_, Some((_, About::Group(group)))) => Some(group),
+            _ => None,
+        }
+    }
+
+    /// The fault, if it is a figure of an operation.
+    #[must_use]
+    pub fn operation(&self) -> Option<&str> {
+        match self {
+            Quantity::Max(MaxOf::Quantity(quantity)) => quantity.operation(),
+            Quantity::Duration(fault) | Quantity::Moved(fault) => Some(fault),
             _ => None,
         }
     }

@@ -71,7 +71,7 @@ fn constant(word: &str) -> Result<Value, TextProblem> {
         .help(format!("did you mean `{word}s` or `{word}ms`?")));
     }
     if word.ends_with('B') {
-        return units::size(word).map(Value::Count);
+        return units::data_size(word).map(Value::Count);
     }
     units::duration(word).map(Value::Duration)
 }

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
 use tribunal_engine::config::{
     BrokerConfig, ConsumerConfig, ProducerConfig, Properties, Scope, TopicConfig, broker_key_of, key,
 };
@@ -28,6 +29,12 @@ pub const UNCHANGEABLE: &[&str] = &[
     "socket.timeout.ms",
     "transactional.id",
 ];
+
+/// The settings of brokers that throttle replication: that of leaders, and that of followers.
+pub const THROTTLED_RATES: [&str; 2] =
+    ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
+/// The settings of topics that say to which replicas they apply.
+pub const THROTTLED_REPLICAS: [&str; 2] = [LEADER_THROTTLED, FOLLOWER_THROTTLED];
 
 /// Of two numbers the smaller is the weaker, except for these.
 const LARGER_IS_WEAKER: &[&str] = &[
@@ -194,6 +201,31 @@ impl Plan {
                 && injection.targets.0.iter().any(is_hit)
         };
         self.adds_partitions(writer.topic) || self.injections().any(changes_partitioner)
+    }
+
+    /// Takes every replica as throttled to this rate: an operation chooses some while it runs.
+    pub fn weaken_by_throttle(&mut self, rate: u64) {
+        let config =
+            |names: [&str; 2], value: &str| names.map(|name| (name.to_owned(), value.to_owned())).into();
+        self.weaken(&Alteration {
+            of: Altered::AllBrokers,
+            config: config(THROTTLED_RATES, &rate.to_string()),
+        });
+        for topic in self.topics.iter().map(|topic| topic.name.clone()).collect::<Vec<_>>() {
+            self.weaken(&Alteration { of: Altered::Topic(topic), config: config(THROTTLED_REPLICAS, "*") });
+        }
+    }
+
+    /// The same plan with the `throttle` of each of its operations as settings.
+    #[must_use]
+    pub fn with_throttles(&self) -> Plan {
+        let mut plan = self.clone();
+        for injection in self.injections() {
+            if let Action::Reassign { throttle: Some(rate), .. } = injection.action {
+                plan.weaken_by_throttle(rate);
+            }
+        }
+        plan
     }
 
     /// Takes the weaker value of each setting that an operator changes.

@@ -165,6 +165,14 @@ impl Plan {
                 self.read_topics()?;
             }
             Change::Broker(name, value) => {
+                // A `throttle` would take the change back.
+                for injection in self.faults.iter_mut().flat_map(|fault| &mut fault.injections) {
+                    if let Action::Reassign { throttle: Some(rate), .. } = &mut injection.action
+                        && name.ends_with(".replication.throttled.rate")
+                    {
+                        *rate = value.parse().ok()?;
+                    }
+                }
                 set(&mut self.cluster.properties, name, value);
                 self.cluster.config = BrokerConfig::from_properties(&self.cluster.properties).ok()?;
                 self.read_topics()?;

@@ -9,6 +9,7 @@ use tribunal_engine::id::NodeId;
 
 use crate::action::Action;
 use crate::expr::Expr;
+use crate::reassignment::Placement;
 use crate::target::{Target, TargetExpr};
 use crate::units::{DurationRange, show};
 
@@ -59,6 +60,24 @@ impl Injection {
     pub fn changes_protocol_of(&self, consumer: &str) -> bool {
         let is = |target: &Target| matches!(target.base(), Target::Consumer(name) if name == consumer);
         self.config.contains_key("group.protocol") && self.targets.0.iter().any(is)
+    }
+
+    /// Whether it hits its targets one after the other.
+    #[must_use]
+    pub fn is_in_turns(&self) -> bool {
+        self.stagger.is_some() || self.action == Action::RollingRestart
+    }
+
+    /// Whether its targets are new brokers, over which it spreads the partitions.
+    #[must_use]
+    pub fn expands(&self) -> bool {
+        matches!(self.action, Action::Reassign { placement: Placement::Expand, .. })
+    }
+
+    /// The brokers that it adds.
+    pub fn new_brokers(&self) -> impl Iterator<Item = NodeId> {
+        let targets = self.targets.0.iter().filter(|_| self.action == Action::Add || self.expands());
+        targets.filter_map(|target| if let Target::Broker(id) = target { Some(*id) } else { None })
     }
 
     /// Whether it ends by itself, at the latest when what it began is done; otherwise it ends with the load.
@@ -148,9 +167,5 @@ impl FaultPlan {
 
 /// Brokers that one of `faults` adds, each once, however many faults add it.
 pub fn late_brokers(faults: &[FaultPlan]) -> BTreeSet<NodeId> {
-    let injections = faults.iter().flat_map(|fault| &fault.injections);
-    let targets = injections
-        .filter(|injection| injection.action == Action::Add)
-        .flat_map(|injection| &injection.targets.0);
-    targets.filter_map(|target| if let Target::Broker(id) = target { Some(*id) } else { None }).collect()
+    faults.iter().flat_map(|fault| &fault.injections).flat_map(Injection::new_brokers).collect()
 }

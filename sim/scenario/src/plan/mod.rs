@@ -9,6 +9,7 @@ mod change;
 mod clients;
 mod connector;
 mod content;
+mod data;
 mod fault;
 mod library;
 mod load;
@@ -24,7 +25,9 @@ mod tight_limits;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub use altered::{Alteration, Altered, Tolerance, UNCHANGEABLE, restarted_with};
+pub use altered::{
+    Alteration, Altered, THROTTLED_RATES, THROTTLED_REPLICAS, Tolerance, UNCHANGEABLE, restarted_with,
+};
 pub use assumption::Assumption;
 pub use change::Change;
 pub use clients::Client;
@@ -247,6 +250,8 @@ pub struct ClusterPlan {
     pub on_power_loss: OnPowerLoss,
     /// Writers wait for the disk while the page cache holds more unwritten bytes than this.
     pub dirty_limit: u64,
+    /// The bytes that each broker holds before the load begins.
+    pub data_per_broker: Option<u64>,
     /// `server.properties` as given; defaults not included.
     pub properties: Properties,
     /// The same, read, with defaults.
@@ -331,6 +336,8 @@ pub struct TopicPlan {
     pub replication: i16,
     /// The replicas of each partition, the preferred leader first. Empty if the controller places them.
     pub replicas: Vec<Vec<NodeId>>,
+    /// The bytes that one copy of all its partitions holds before the load begins.
+    pub data: Option<u64>,
     /// Its own settings as given.
     pub properties: Properties,
     /// The settings in force: its own over the cluster's.

@@ -80,6 +80,8 @@ pub(super) const CLUSTER: &TableKeys = &TableKeys::new(
         )
         .default("\"safe\"")
         .note("[Four other values](../scenario-format.md#protocols) are not bugs."),
+        Key::new("data-per-broker", Type::SIZE, "Data that each broker already holds: \"2TB\"")
+            .note("It is not simulated. [Reassignments](../rehearse.md#rehearse-an-operation) are extrapolated to it."),
         Key::new("disk", Type::Table(DISK), "[cluster.disk]"),
         PROPERTIES_FILE,
         PROPERTIES,
@@ -144,6 +146,7 @@ pub(super) fn cluster(
     let latency = section.distribution(sink, "latency");
     let (name, protocol) = protocol(sink, &section);
     let (fsync, on_power_loss, dirty_limit) = disk(sink, &section);
+    let data_per_broker = section.quantity(sink, "data-per-broker", "a size", ["GB", "TB"], units::data_size);
     let mut given = Given::written(sink, &section, Scope::Broker);
     let kafka = version::of_cluster(sink, &section, &given);
     given.version = kafka.version;
@@ -177,6 +180,7 @@ pub(super) fn cluster(
                 disk: DiskModel { fsync: fsync.unwrap_or(profile.disk.fsync), ..profile.disk },
                 on_power_loss,
                 dirty_limit,
+                data_per_broker,
                 racks: None,
                 properties: given.properties.clone(),
                 config,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::load::Load;
 use super::refer::Names;
-use super::{Site, after, alter, check_name, injection, operate, trigger};
+use super::{Site, after, alter, check_name, injection, operate, operations, trigger};
 use crate::action::{self, Action};
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::limits::{ADDED_MAX, TIMES_MAX};
@@ -73,14 +73,22 @@ pub(super) struct Context<'a> {
 pub(super) fn faults(
     sink: &mut Sink<'_>,
     top: &Section<'_>,
-    (sites, all_tables): (&[Site], &Load),
+    (sites, all_tables): (&mut [Site], &Load),
     site_of: &dyn Fn(&str) -> usize,
     run: Option<&RunSettings>,
 ) -> Vec<FaultPlan> {
     let entries = top.objects(sink, "fault");
+    let expand = |(index, site): (usize, &mut Site)| {
+        let own = entries.iter().copied().filter(|entry| site_of(&entry.key) == index);
+        site.cluster.as_mut().map(|cluster| operations::expansions(own, cluster)).unwrap_or_default()
+    };
+    let expansions: Vec<_> = sites.iter_mut().enumerate().map(expand).collect();
     let names: Vec<Names<'_>> = sites
         .iter()
-        .map(|site| Names::of(site.cluster.as_ref(), &site.load, alter::grown(&entries)))
+        .zip(expansions)
+        .map(|(site, added)| {
+            Names::of(site.cluster.as_ref(), &site.load, alter::grown(&entries)).with_expansions(added)
+        })
         .collect();
     let everywhere = Names::of(None, all_tables, alter::grown(&entries));
     let all: Vec<String> = entries.iter().map(|entry| entry.key.clone()).collect();

@@ -20,6 +20,7 @@ mod lint;
 mod load;
 pub(super) mod machine;
 pub(super) mod operate;
+pub(super) mod operations;
 mod racks;
 mod rate;
 mod refer;

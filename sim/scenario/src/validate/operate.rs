@@ -1,4 +1,4 @@
-//! What an operator does to a running cluster: `add`, `reassign`, `move-leader`, `drop-slot`.
+//! What an operator does to a running cluster: `add`, `move-leader`, `drop-slot`.
 
 use tribunal_engine::id::{NodeId, TopicPartition};
 
@@ -88,18 +88,6 @@ fn members(
     good.then(|| TargetExpr(found.into_iter().map(|(target, _)| target).collect()))
 }
 
-/// A partition moves to other replicas.
-pub(crate) fn reassign(
-    sink: &mut Sink<'_>,
-    section: &Section<'_>,
-    names: &Names<'_>,
-) -> Option<(Action, TargetExpr)> {
-    no_duration(sink, section, "reassign", "it ends when every new replica has caught up");
-    let partition = needed_partition(sink, section, names);
-    let replicas = replicas(sink, section, names);
-    Some((Action::Reassign { partition: partition?, replicas: replicas? }, TargetExpr::default()))
-}
-
 /// The preferred leader takes over.
 pub(crate) fn move_leader(
     sink: &mut Sink<'_>,
@@ -137,7 +125,11 @@ pub(super) fn no_duration(sink: &mut Sink<'_>, section: &Section<'_>, action: &s
     sink.push(entry.key_span, problem.help(help));
 }
 
-fn needed_partition(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Option<TopicPartition> {
+pub(super) fn needed_partition(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    names: &Names<'_>,
+) -> Option<TopicPartition> {
     if section.entry("partition").is_none() {
         section.missing(sink, "partition", "partition = \"orders/0\"");
     }
@@ -145,7 +137,7 @@ fn needed_partition(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_
 }
 
 /// `replicas = [4, 2, 3]`: brokers of this cluster, each once.
-fn replicas(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Option<Vec<NodeId>> {
+pub(super) fn replicas(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Option<Vec<NodeId>> {
     let Some(node) = section.node("replicas") else {
         section.missing(sink, "replicas", "replicas = [4, 2, 3]");
         return None;

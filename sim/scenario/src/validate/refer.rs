@@ -31,6 +31,7 @@ pub(crate) struct Names<'p> {
     sites: &'p [String],
     /// Of the consumers, those without a group; one that could not be read may have one.
     alone: Vec<&'p str>,
+    pub(super) expansions: super::operations::Expansions,
 }
 
 /// Names of the consumers that have no group.
@@ -52,6 +53,7 @@ impl<'p> Names<'p> {
             tables: clients.chain(mirrors).collect(),
             sites: &load.site_names,
             alone: without_group(&load.consumers),
+            expansions: BTreeMap::new(),
         }
     }
 
@@ -71,7 +73,12 @@ impl<'p> Names<'p> {
             tables: clients.map(|client| (client.kind(), client.name())).collect(),
             sites: &plan.sites.names,
             alone: without_group(&plan.consumers),
+            expansions: BTreeMap::new(),
         }
+    }
+
+    pub(super) fn with_expansions(self, expansions: super::operations::Expansions) -> Self {
+        Names { expansions, ..self }
     }
 
     /// Notes a target that can never exist.
@@ -450,7 +457,7 @@ pub(super) fn expectations(
                     check(sink, FAULTS, fault);
                     rpo_without_site(sink, node, plan, fault);
                 }
-                if let Quantity::LostBy(fault) = inner {
+                if let Quantity::LostBy(fault) | Quantity::Duration(fault) | Quantity::Moved(fault) = inner {
                     check(sink, FAULTS, fault);
                 }
                 match window {

@@ -305,6 +305,7 @@ pub(super) fn internal_topic(
         (ConfigErrors::from(errors).to_string(), "change the settings with the prefix `topic.`".to_owned())
     })?;
     Ok(TopicPlan {
+        data: None,
         name: TopicName::new(&topic.name),
         partitions: topic.partitions,
         replication,

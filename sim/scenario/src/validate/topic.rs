@@ -32,6 +32,8 @@ pub(super) const TOPIC: &TableKeys = &TableKeys::new(
         )
         .otherwise("placed by the controller")
         .note("It implies `partitions` and `replication`."),
+        Key::new("data", Type::SIZE, "Data that the topic already holds, without replication: \"500GB\"")
+            .otherwise("its replicas' share of `data-per-broker`"),
         SITE,
         PROPERTIES_FILE,
         PROPERTIES,
@@ -151,6 +153,7 @@ pub(super) fn topic(
         },
     }));
     Some(TopicPlan {
+        data: section.quantity(sink, "data", "a size", ["GB", "TB"], crate::units::data_size),
         name: TopicName::new(name),
         partitions: i32::try_from(partitions?).ok()?,
         replication: i16::try_from(replication?).ok()?,

@@ -122,7 +122,7 @@ impl Firing {
         let injection = &fault.injections[self.injection];
         // The `for` of a restart begins when the process has stopped, and that of a fault with `stagger` for each target anew.
         if injection.duration.is_some()
-            && injection.action != Action::Restart
+            && !matches!(injection.action, Action::Restart | Action::RollingRestart)
             && (self.is_turn || injection.stagger.is_none())
         {
             match self.until {
@@ -132,6 +132,10 @@ impl Firing {
         }
         if self.is_turn {
             table.remove("stagger");
+        }
+        if self.is_turn && injection.action == Action::RollingRestart {
+            table.insert("action".to_owned(), "restart".into());
+            table.entry("target").or_insert_with(|| "all-brokers".into());
         }
         let [hit, beyond] = &self.brokers;
         let keys = match &injection.action {

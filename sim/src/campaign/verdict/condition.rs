@@ -91,6 +91,7 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
             [(Quantity::LostBy(_), _)] => {
                 "the fault did not fire, no record was acknowledged, or the partitions could not be read at the end"
             }
+            [(Quantity::Moved(_), _)] => "the fault did not fire, or is no reassignment",
             [(Quantity::Sampled(_), _)] => NOT_SAMPLED,
             [(Quantity::Max(MaxOf::Quantity(inner)), _)] if matches!(**inner, Quantity::Sampled(_)) => {
                 NOT_SAMPLED
@@ -118,7 +119,9 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
     let named = quantities.iter().zip(&decisive.values).map(|((quantity, window), value)| {
         let window = window.map_or_else(String::new, |window| format!(" {window}"));
         let value = value.map_or_else(|| "unknown".to_owned(), show);
-        (format!("{quantity}{window}"), value)
+        let operation = quantity.operation().and_then(|fault| result.totals.impact.operations.get(fault));
+        let how = if operation.is_some_and(|it| it.extrapolated.is_some()) { " (extrapolated)" } else { "" };
+        (format!("{quantity}{window}"), value + how)
     });
     let named: Vec<(String, String)> = named.collect();
     let values: Vec<String> = named.iter().map(|(name, value)| format!("{name} was {value}")).collect();

@@ -181,7 +181,7 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate
         spared => format!(" The fault does not reach {spared} of its {} targets.", fault.targets.len()),
     };
     let targets = listed(hit.iter().copied());
-    let in_turns = planned.is_some_and(|(_, injection)| injection.stagger.is_some()) && hit.len() > 1;
+    let in_turns = planned.is_some_and(|(_, injection)| injection.is_in_turns()) && hit.len() > 1;
     let in_turns = if in_turns { " one after the other" } else { "" };
     let text = format!("Fault {} ({action}) hits {targets}{in_turns}{because}.{led}{spared}", fault.label());
     let mut told = vec![Candidate { at, weight: begins, text }];

@@ -241,7 +241,7 @@ fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Inst
     let lasts = |other: &FaultRecord| {
         other.began.is_some_and(|began| began <= at) && other.ended.is_none_or(|ended| at <= ended)
     };
-    fault.planned(plan).is_some_and(|(_, injection)| injection.stagger.is_some())
+    fault.planned(plan).is_some_and(|(_, injection)| injection.is_in_turns())
         || !run
             .faults
             .iter()

@@ -115,6 +115,18 @@ impl Doubts<'_> {
             let why = format!("{table} still had a backlog when the run ended; increase `duration`");
             return (Some(Value::Duration(backlog.catch_up)..=WITHOUT_END), Some(why));
         }
+        if let Term::Quantity(quantity) = term
+            && let Some(fault) = quantity.operation()
+            && let Some(operation) = self.facts.measured.impact.operations.get(fault)
+            && operation.is_lower_limit()
+            && let Some(least) = self.facts.value(quantity, None).filter(|least| *least != WITHOUT_END)
+        {
+            let most = if matches!(least, Value::Count(_)) { ANY_NUMBER } else { WITHOUT_END };
+            return (
+                Some(least..=most),
+                Some(format!("{fault} had not finished when the load ended; increase `duration`")),
+            );
+        }
         let doubt = match term {
             Term::Quantity(quantity) if self.facts.measured.sites.is_empty() => self.doubt(quantity, window),
             Term::Quantity(Quantity::Rto(fault)) if self.facts.measured.across.rto.contains_key(fault) => {

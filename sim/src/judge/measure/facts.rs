@@ -94,6 +94,15 @@ impl RunFacts<'_> {
         Some(group.backlog.unwrap_or_default().time())
     }
 
+    /// Without end for an operation that cannot finish.
+    fn duration(&self, fault: &str) -> Option<Duration> {
+        let Some(operation) = self.measured.impact.operations.get(fault) else {
+            let own = self.run.faults.iter().filter(|it| it.name == fault && self.run.abandoned.is_none());
+            return own.filter_map(|it| super::active(it, self.measured.end)).map(|it| it.length()).max();
+        };
+        Some(operation.time_under_load().map_or(Duration::MAX, Duration::from_nanos))
+    }
+
     /// `None` if nobody wrote to the partition or wanted to.
     fn unavailable(&self, name: &TopicPartition) -> Option<Duration> {
         let longest = self.measured.partitions.get(name)?.longest.map(|span| span.length());
@@ -204,6 +213,13 @@ impl Facts for RunFacts<'_> {
             Quantity::Rpo(fault) => Some(Value::Count(self.measured.across.rpo.get(fault)?.0)),
             Quantity::RpoTime(fault) => Some(Value::Duration(self.measured.across.rpo.get(fault)?.1)),
             Quantity::Rto(fault) => self.measured.rto(fault).map(Value::Duration),
+            Quantity::Duration(fault) => self.duration(fault).map(Value::Duration),
+            Quantity::Moved(fault) => {
+                let operation = self.measured.impact.operations.get(fault)?;
+                operation
+                    .moved_bytes
+                    .map(|bytes| Value::Count(operation.extrapolated_bytes().unwrap_or(bytes)))
+            }
             Quantity::Unavailable(name) => self.unavailable(name).map(Value::Duration),
             Quantity::Sampled(metric) => self.sampled(*metric, |_, later| later),
             Quantity::Lost => self.measured.lost.map(Value::Count),

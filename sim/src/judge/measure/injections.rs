@@ -128,6 +128,7 @@ pub(super) fn stops_process(action: &Action) -> bool {
         Action::Crash
             | Action::PowerLoss
             | Action::Restart
+            | Action::RollingRestart
             | Action::Remove
             | Action::Pause
             | Action::FailOver { .. }

@@ -130,8 +130,11 @@ fn behind(
     let ended_by = awaited.ended_by(plan, steps, outage);
     let was_below_minimum = ended_by.as_ref().is_some_and(|setting| setting.is_setting(awaited.least.0));
     let ended_by = ended_by.map(Explanation::from);
-    let wait = Wait { plan, run, topic, partition, steps, outage };
-    let throttled = || awaited.waits_for_all.then(|| wait.throttle())?;
+    let throttled = || {
+        let plan = &awaited.waits_for_all.then(|| plan.with_throttles())?;
+        let topic = plan.topics.iter().find(|it| it.name == topic.name)?;
+        Wait { plan, run, topic, partition, steps, outage }.throttle()
+    };
     if was_below_minimum {
         return throttled().or_else(|| left_without_a_fault(plan, run, steps, outage)).or(ended_by);
     }

@@ -222,10 +222,9 @@ impl Known<'_> {
         let topics = topics_reached(plan, run, fault);
         let action = fault.planned(plan).map(|(_, injection)| &injection.action);
         let moved = match action {
-            Some(Action::Reassign { partition, .. } | Action::MoveLeader(partition)) => {
-                Some(vec![partition.clone()])
-            }
-            _ => None,
+            Some(Action::MoveLeader(partition)) => Some(vec![partition.clone()]),
+            _ => (run.view.hits.assignment(plan, fault))
+                .map(|all| all.keys().filter(|name| !name.topic.is_internal()).cloned().collect()),
         };
         let only_moves = moved.is_some();
         let partitions = moved.unwrap_or_else(|| self.hit(fault, topics.as_deref(), began));

@@ -7,6 +7,7 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 use tribunal_results::format;
 use tribunal_scenario::action::Action;
+use tribunal_scenario::reassignment::Placement;
 
 use super::Watched;
 use super::quiet::{Quiet, recovery, recovery_of_clients};
@@ -138,7 +139,7 @@ pub(super) fn of_replicas(site: &Watched<'_>) -> Option<String> {
     let wanted = |partition: &TopicPartition| {
         let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
         let reassigned = injections().filter_map(|injection| match &injection.action {
-            Action::Reassign { partition: its, replicas } if its == partition => Some(replicas.len()),
+            Action::Reassign { placement: Placement::Given(all), .. } => all.get(partition).map(Vec::len),
             _ => None,
         });
         reassigned.chain([usize::from(topic.replication.unsigned_abs())]).min()

@@ -1,10 +1,11 @@
 //! What faults change about a running cluster besides its processes, links and disks: settings, clocks and the handling of requests.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties};
+use tribunal_engine::id::NodeId;
 use tribunal_engine::rng::Rng;
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::{Alteration, restarted_with};
@@ -12,7 +13,7 @@ use tribunal_scenario::request_fault::RequestFault;
 
 use super::requests::ActiveRequestFault;
 use super::speeds::Speed;
-use super::{Cluster, Host, models};
+use super::{Cluster, Host, World as _, models};
 
 impl Cluster {
     /// The plan by which the run is judged, if faults have changed its settings or partitions.
@@ -38,6 +39,29 @@ impl Cluster {
         let weakened = self.weakened.get_or_insert_with(|| self.plan.clone());
         weakened.weaken(alteration);
         self.recorder.take_alteration(weakened, alteration);
+    }
+
+    /// The operator is about to throttle a reassignment.
+    pub(in crate::run) fn expect_throttle(&mut self, rate: u64) {
+        self.weakened.get_or_insert_with(|| self.plan.clone()).weaken_by_throttle(rate);
+    }
+
+    /// Starts a broker of an expansion.
+    pub(in crate::run) fn add_broker(&mut self, id: NodeId) {
+        if self.future_brokers.remove(&id) {
+            self.start(&Host::Node(id));
+        }
+    }
+
+    /// The brokers that have been started at some time, each with its rack.
+    pub(in crate::run) fn started_brokers(&self) -> BTreeMap<NodeId, Option<String>> {
+        let started = self.plan.cluster.broker_ids().filter(|id| self.boots.contains_key(id));
+        started.map(|id| (id, self.plan.cluster.rack_of(id).map(str::to_owned))).collect()
+    }
+
+    /// How long the load lasts.
+    pub(in crate::run) fn load_duration(&self) -> std::time::Duration {
+        self.plan.run.duration
     }
 
     /// A client will start with these changes to its settings.

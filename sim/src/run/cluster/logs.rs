@@ -106,6 +106,18 @@ impl Cluster {
         are_equal.then(|| segments.iter().map(|(_, length)| length).sum())
     }
 
+    /// The segments of a replica: the offset at which each begins, and its bytes.
+    pub(in crate::run) fn segment_sizes(
+        &self,
+        broker: NodeId,
+        partition: &TopicPartition,
+    ) -> Vec<(Offset, u64)> {
+        let segments = self.log(broker, partition).into_iter().flat_map(|log| log.segments);
+        segments
+            .filter_map(|(file, size)| Some((Offset(file.name.strip_suffix(".log")?.parse().ok()?), size)))
+            .collect()
+    }
+
     fn segments(&self, host: HostId, partition: &TopicPartition) -> Vec<(FileName, u64)> {
         let mut files = self.simulation.files_in(host, &Cluster::log_directory(partition));
         files.retain(|(file, _)| file.name.ends_with(".log"));

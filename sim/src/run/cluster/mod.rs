@@ -41,12 +41,13 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
-use tribunal_scenario::plan::{Client, FIRST_CONTROLLER, OPERATOR};
+use tribunal_scenario::plan::{Client, FIRST_CONTROLLER, Injection, OPERATOR};
 use witness::Witness;
 pub use world::{DiskFault, Host, NetworkFault, World};
 
 pub(in crate::run) use self::sampler::Sampler;
 use crate::evidence::fault::Hits;
+use crate::evidence::operation::Throttles;
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 use crate::run::watch::{self, LoadClock};
@@ -89,6 +90,12 @@ pub struct Cluster {
     pub(super) databases: BTreeMap<Host, tribunal_capture_model::Shared>,
     /// Hosts of members that no fault has added yet.
     late_clients: BTreeSet<String>,
+    /// The brokers that `expand` has not added yet. No other fault finds or starts them.
+    future_brokers: BTreeSet<NodeId>,
+    /// The brokers that were drained, and get no replicas again.
+    pub(super) drained: BTreeSet<NodeId>,
+    /// The replication throttles that the controller has accepted.
+    pub(super) throttles: Rc<RefCell<Throttles>>,
     /// Clients whose process has ended and whose hosts still count as up.
     ended: Rc<RefCell<Vec<String>>>,
     /// The plan with the weakest settings so far, once a fault has changed some.
@@ -153,6 +160,12 @@ impl Cluster {
                 .flat_map(Client::late_hosts)
                 .chain(plan.sites.arrivals().flat_map(|table| table.hosts.clone()))
                 .collect(),
+            future_brokers: (plan.faults.iter().flat_map(|fault| &fault.injections))
+                .filter(|injection| injection.expands())
+                .flat_map(Injection::new_brokers)
+                .collect(),
+            drained: BTreeSet::new(),
+            throttles: Rc::new(RefCell::new(Throttles::of(plan))),
             ended: Rc::default(),
             weakened: None,
             sampler: Rc::new(Sampler::new(plan.run.duration)),
@@ -199,7 +212,7 @@ impl Cluster {
     /// Where clients first ask: every broker.
     #[must_use]
     pub fn bootstrap(&self) -> Vec<Endpoint> {
-        self.plan.cluster.broker_ids().map(|id| self.endpoint(id)).collect()
+        self.brokers().into_iter().map(|id| self.endpoint(id)).collect()
     }
 
     /// For tasks: time and attention.

@@ -173,7 +173,7 @@ impl World for Cluster {
     }
 
     fn brokers(&self) -> Vec<NodeId> {
-        self.plan.cluster.broker_ids().collect()
+        self.plan.cluster.broker_ids().filter(|id| !self.future_brokers.contains(id)).collect()
     }
 
     fn controllers(&self) -> Vec<NodeId> {
@@ -182,6 +182,7 @@ impl World for Cluster {
 
     fn rack(&self, name: &str) -> Vec<Host> {
         let nodes = self.nodes.keys().filter(|node| self.plan.cluster.rack_of(**node) == Some(name));
+        let nodes = nodes.filter(|node| !self.future_brokers.contains(node));
         let clients = self.plan.clients_in_racks().into_iter().filter(|(_, rack)| *rack == name);
         nodes.copied().map(Host::Node).chain(clients.map(|(host, _)| Host::Client(host))).collect()
     }
@@ -275,7 +276,7 @@ impl World for Cluster {
 
     fn start(&mut self, host: &Host) {
         let id = self.host_id(host);
-        let waits = matches!(host, Host::Node(node) if self.halts.must_wait(*node));
+        let waits = matches!(host, Host::Node(node) if self.halts.must_wait(*node) || self.future_brokers.contains(node));
         if waits || Cluster::is_up(self, id) {
             return;
         }

@@ -1,17 +1,20 @@
 //! What each action does, and what is taken back when its fault ends.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use tribunal_engine::id::NodeId;
 use tribunal_engine::rng::Rng;
 use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::Injection;
+use tribunal_scenario::reassignment::Placement;
 use tribunal_scenario::target::Target;
 
 use super::holds::Holds;
 use super::target::{resolve, resolve_apart, resolve_one, rest};
 use crate::evidence::fault::Sides;
 use crate::run::cluster::{ActiveRequestFault, Cluster, DiskFault, Host, NetworkFault, Speed, World as _};
-use crate::run::workload::{self, Progress, SlowWork};
+use crate::run::workload::{self, Progress, Reassigning, SlowWork};
 
 /// What has to be taken back when a fault ends.
 pub(super) enum Undo {
@@ -26,6 +29,8 @@ pub(super) enum Undo {
     Requests(Rc<ActiveRequestFault>, Sides),
     /// Nothing: it ends when the operator is done.
     Operation(Progress),
+    /// The same for a reassignment.
+    Reassignment(Reassigning),
 }
 
 /// What became of a process that was struck.
@@ -62,7 +67,7 @@ pub(super) fn injection(
     let action = &injection.action;
     let held = match action {
         Action::Crash | Action::PowerLoss | Action::LoseFiles(_) => Held::Down,
-        Action::Restart => Held::Stopping,
+        Action::Restart | Action::RollingRestart => Held::Stopping,
         Action::Remove | Action::FailOver { .. } => Held::Leaving,
         Action::Pause => Held::Paused,
         Action::Partition { .. }
@@ -190,10 +195,7 @@ pub(super) fn begin(
             hits.iter().for_each(|host| cluster.start(host));
             Undo::Nothing
         }
-        Action::Reassign { partition, replicas } => {
-            hits = replicas.iter().copied().map(Host::Node).collect();
-            Undo::Operation(workload::reassign(cluster, partition, replicas))
-        }
+        Action::Reassign { placement, throttle } => return reassign(placement, *throttle, &hits, cluster),
         Action::MoveLeader(partition) => {
             hits = resolve_one(&Target::Leader(partition.clone()), cluster, rng);
             if hits.is_empty() {
@@ -209,6 +211,28 @@ pub(super) fn begin(
         }
     };
     (hits, undo)
+}
+
+/// It hits the brokers that get replicas, or those that it adds or drains.
+fn reassign(
+    placement: &Placement,
+    throttle: Option<u64>,
+    targets: &[Host],
+    cluster: &mut Cluster,
+) -> (Vec<Host>, Undo) {
+    let mut brokers: Vec<NodeId> = targets.iter().filter_map(|host| host.target().broker()).collect();
+    match placement {
+        Placement::Given(all) => {
+            let mut seen = BTreeSet::new();
+            brokers = all.values().flatten().copied().filter(|id| seen.insert(*id)).collect();
+        }
+        Placement::Expand => brokers.iter().for_each(|id| cluster.add_broker(*id)),
+        Placement::Drain if brokers.is_empty() => return (Vec::new(), Undo::Nothing),
+        Placement::Drain => cluster.drained.extend(&brokers),
+    }
+    throttle.into_iter().for_each(|rate| cluster.expect_throttle(rate));
+    let reassigning = workload::reassign(cluster, placement, &brokers, throttle);
+    (brokers.into_iter().map(Host::Node).collect(), Undo::Reassignment(reassigning))
 }
 
 /// Stops the clients for good, also those that are down, and starts their tables in the other site.

@@ -7,8 +7,10 @@ use tribunal_scenario::plan::{FaultPlan, Injection};
 
 use super::effect::{self, Held, Undo};
 use super::holds::Holds;
+use super::roll::Roll;
 use super::schedule::struck;
 use super::target::resolve_in_turn;
+use super::transfer::Survey;
 use super::turns::Turns;
 use crate::evidence::fault::{FaultRecord, FaultTarget};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind};
@@ -22,6 +24,8 @@ const STOP_MAX: Duration = Duration::from_secs(60);
 pub(super) struct Firing {
     injection: Injection,
     state: State,
+    /// Of a reassignment.
+    survey: Option<Survey>,
     pub(super) record: FaultRecord,
     /// The site in which it acts.
     pub(super) site: usize,
@@ -34,6 +38,8 @@ enum State {
     Operating { progress: Progress, hits: Vec<Host> },
     /// Strikes one machine after the other.
     InTurn(Turns),
+    /// Restarts one machine after the other, each when the cluster is ready for it.
+    Rolling(Roll),
     /// Acts; ends at this time, or with the load.
     Active { until: Option<Instant>, hits: Vec<Host>, undo: Undo },
     /// Over.
@@ -53,8 +59,13 @@ impl Firing {
         let now = cluster.now();
         let index = injection;
         let injection = fault.injections[index].clone();
+        let mut survey = None;
         let (hits, state) = match injection.stagger {
-            None => at_once(&injection, rng, cluster, holds),
+            None if injection.action == Action::RollingRestart => {
+                let (hits, roll) = Roll::new(&injection, cluster, rng);
+                (hits, State::Rolling(roll))
+            }
+            None => at_once(&injection, rng, cluster, holds, &mut survey),
             Some(stagger) => {
                 let mut hits = resolve_in_turn(&injection.targets, cluster, rng);
                 hits.retain(|host| effect::can_be_hit(&injection.action, host));
@@ -86,7 +97,7 @@ impl Firing {
         if let State::Active { undo: Undo::Network(_, sides) | Undo::Requests(_, sides), .. } = &state {
             cluster.note_hits(|hits| _ = hits.sides.insert(record.label(), sides.clone()));
         }
-        Some(Firing { injection, state, record, site: cluster.site() })
+        Some(Firing { injection, state, survey, record, site: cluster.site() })
     }
 
     /// When to look again at the latest; `poll` for what tells of itself only when it is asked.
@@ -98,6 +109,7 @@ impl Firing {
             State::Active { until, .. } => *until,
             State::Operating { .. } => Some(poll),
             State::InTurn(turns) => turns.next_look(),
+            State::Rolling(roll) => Some(roll.turns.next_look().map_or(poll, |next| next.min(poll))),
             // The end of a process draws attention by itself.
             State::Stopping { .. } | State::Done => None,
         }
@@ -121,6 +133,12 @@ impl Firing {
             turns.look(cluster, holds);
             self.maybe_all_had_their_turn(cluster);
         }
+        if let State::Rolling(roll) = &mut self.state
+            && roll.look(cluster, holds)
+        {
+            self.leave_the_roll(cluster);
+            self.maybe_all_had_their_turn(cluster);
+        }
         if matches!(self.state, State::Active { until: Some(until), .. } if until <= cluster.now())
             || matches!(&self.state, State::Active { undo: Undo::Requests(fault, _), .. } if fault.is_done())
         {
@@ -131,14 +149,36 @@ impl Firing {
 
     /// Ends it if it acts; what is still stopping or operating goes on.
     pub(super) fn end_now(&mut self, cluster: &mut Cluster, holds: &mut Holds) {
+        self.leave_the_roll(cluster);
         match &mut self.state {
             State::Active { .. } => self.end(cluster, holds),
             State::InTurn(turns) => {
                 turns.end(cluster, holds);
                 self.maybe_all_had_their_turn(cluster);
             }
-            State::Stopping { .. } | State::Operating { .. } | State::Done => {}
+            State::Stopping { .. } | State::Operating { .. } | State::Rolling(_) | State::Done => {}
         }
+    }
+
+    /// Notes what a reassignment has copied, at the end of the load and when the operator is done.
+    pub(super) fn note_transfer(&mut self, cluster: &Cluster) {
+        if let Some(survey) = &mut self.survey {
+            let transfer = survey.after_the_load(cluster);
+            cluster.note_hits(|hits| _ = hits.transfers.insert(self.record.label(), transfer));
+        }
+    }
+
+    /// No further machine is restarted. What is left of a rolling restart are its turns.
+    fn leave_the_roll(&mut self, cluster: &Cluster) {
+        self.state = match std::mem::replace(&mut self.state, State::Done) {
+            State::Rolling(roll) => {
+                cluster.note_hits(|hits| {
+                    hits.rolls.extend(roll.unfinished().map(|it| (self.record.label(), it)))
+                });
+                State::InTurn(roll.turns)
+            }
+            other => other,
+        };
     }
 
     fn maybe_all_had_their_turn(&mut self, cluster: &Cluster) {
@@ -166,6 +206,7 @@ impl Firing {
     /// Ends what the operator has done.
     fn maybe_operated(&mut self, cluster: &mut Cluster, holds: &mut Holds) {
         let State::Operating { progress, hits } = &mut self.state else { return };
+        self.survey.iter_mut().for_each(|survey| survey.look(cluster));
         if progress.is_done() {
             if let Action::AlterConfig(alteration) = &self.injection.action {
                 self.record.struck =
@@ -192,7 +233,10 @@ impl Firing {
             return self.over(cluster);
         }
         let (progress, deadline) = (progress.clone(), cluster.now().after(STOP_MAX.max(settle)));
-        cluster.run_while(deadline, |_| !progress.is_done());
+        cluster.run_while(deadline, |cluster| {
+            self.survey.iter_mut().for_each(|survey| survey.look(cluster));
+            !progress.is_done()
+        });
         self.maybe_operated(cluster, holds);
     }
 
@@ -216,7 +260,7 @@ impl Firing {
         let hits = match &self.state {
             State::Stopping { hits, .. } => hits.clone(),
             State::InTurn(turns) => turns.stopping(),
-            State::Operating { .. } | State::Active { .. } | State::Done => return,
+            State::Operating { .. } | State::Rolling(_) | State::Active { .. } | State::Done => return,
         };
         let deadline = cluster.now().after(STOP_MAX);
         cluster.run_while(deadline, |cluster| hits.iter().any(|host| World::is_up(cluster, host)));
@@ -235,7 +279,7 @@ impl Firing {
         };
         match undo {
             Undo::Process(held) => hits.iter().for_each(|host| held.release(host, cluster, holds)),
-            Undo::Nothing | Undo::Operation(_) => {}
+            Undo::Nothing | Undo::Operation(_) | Undo::Reassignment(_) => {}
             Undo::Network(network, _) | Undo::Wan(network) => cluster.heal(network),
             Undo::Speed(speed) => hits.iter().for_each(|host| cluster.set_speed(host, speed, false)),
             Undo::Requests(fault, _) => self.record.struck = Some(cluster.stop_intercepting(&fault)),
@@ -258,6 +302,7 @@ fn at_once(
     rng: &mut Rng,
     cluster: &mut Cluster,
     holds: &mut Holds,
+    survey: &mut Option<Survey>,
 ) -> (Vec<Host>, State) {
     let now = cluster.now();
     let duration = injection.duration.map(|range| range.at(rng.unit()));
@@ -269,6 +314,11 @@ fn at_once(
         }
         Undo::Process(Held::Leaving) => State::Stopping { hits, down_for: None },
         Undo::Operation(progress) => State::Operating { progress, hits },
+        Undo::Reassignment(reassigning) => {
+            let progress = reassigning.progress.clone();
+            *survey = Some(Survey::new(reassigning, now));
+            State::Operating { progress, hits }
+        }
         undo => {
             let until = duration.map(|duration| now.after(duration));
             let until = until.or_else(|| injection.action.ends_by_itself().then_some(now));

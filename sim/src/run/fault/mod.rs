@@ -14,8 +14,10 @@ mod effect;
 mod facts;
 mod firing;
 mod holds;
+mod roll;
 mod schedule;
 mod target;
+mod transfer;
 mod turns;
 
 pub use facts::RunningFacts;

@@ -147,6 +147,7 @@ impl Schedule {
     pub fn end_all(&mut self, cluster: &mut Cluster) {
         self.faults.iter_mut().for_each(|fault| fault.timer.disarm());
         for firing in &mut self.firings {
+            cluster.at(firing.site, |cluster| firing.note_transfer(cluster));
             cluster.at(firing.site, |cluster| firing.end_now(cluster, &mut self.holds[firing.site]));
         }
         // Nothing hinders them any more.
@@ -157,6 +158,7 @@ impl Schedule {
         for firing in &mut self.firings {
             cluster.at(firing.site, |cluster| {
                 firing.operate_to_the_end(cluster, &mut self.holds[firing.site], self.settle);
+                firing.note_transfer(cluster);
             });
         }
         watch(cluster, false);

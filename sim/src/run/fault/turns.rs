@@ -27,6 +27,8 @@ struct Turn {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
+    /// To be struck when it is called.
+    Queued,
     /// To be struck then.
     Waiting(Instant),
     /// It stops in good order.
@@ -56,12 +58,38 @@ impl Turns {
         Turns { turns: turns.collect(), injection: injection.clone() }
     }
 
+    /// The same without times: each host waits until it is called.
+    pub(super) fn queued(injection: &Injection, hosts: &[Host], now: Instant, rng: &mut Rng) -> Turns {
+        let mut all = Turns::new(injection, DurationRange::exactly(Duration::ZERO), hosts, now, rng);
+        all.turns.iter_mut().for_each(|turn| turn.state = State::Queued);
+        all
+    }
+
+    /// Those that have not been called.
+    pub(super) fn queue(&self) -> impl Iterator<Item = &Host> {
+        self.turns.iter().filter(|turn| turn.state == State::Queued).map(|turn| &turn.host)
+    }
+
+    /// Makes it the turn of a host in the queue.
+    pub(super) fn call(&mut self, host: &Host, now: Instant) {
+        let first = self.turns.len() - self.queue().count();
+        if let Some(place) = self.turns[first..].iter().position(|turn| turn.host == *host) {
+            self.turns[first..=first + place].rotate_right(1);
+            self.turns[first].state = State::Waiting(now);
+        }
+    }
+
+    /// Whether one that was called is not back yet.
+    pub(super) fn is_busy(&self) -> bool {
+        self.turns.iter().any(|turn| !matches!(turn.state, State::Queued | State::Over))
+    }
+
     /// When the next machine is struck or let go; the end of a process draws attention by itself.
     pub(super) fn next_look(&self) -> Option<Instant> {
         let next = |turn: &Turn| match turn.state {
             State::Waiting(at) => Some(at),
             State::Struck(_, until) => until,
-            State::Stopping | State::Over => None,
+            State::Queued | State::Stopping | State::Over => None,
         };
         self.turns.iter().filter_map(next).min()
     }
@@ -90,7 +118,7 @@ impl Turns {
     pub(super) fn end(&mut self, cluster: &mut Cluster, holds: &mut Holds) {
         for turn in &mut self.turns {
             match turn.state {
-                State::Waiting(_) => turn.state = State::Over,
+                State::Queued | State::Waiting(_) => turn.state = State::Over,
                 State::Struck(held, _) => turn.release(held, cluster, holds),
                 State::Stopping | State::Over => {}
             }

@@ -28,10 +28,10 @@ pub use arrivals::Arrivals;
 use hooks::Workload;
 pub use keys::KeyChoice;
 pub use members::{Members, SlowWork};
-pub(super) use operator::{FINAL_READ, read_logs};
+pub(super) use operator::{FINAL_READ, IsrWait, Reassigning, read_logs, reassign, wait_for_isrs};
 pub use operator::{
     Progress, add_partitions, alter_config, committed_offsets, create_topics, elect_preferred, new_topics,
-    probe, read_committed, read_everything, reassign, set_quotas,
+    probe, read_committed, read_everything, set_quotas,
 };
 pub use stream::Function;
 use tribunal_engine::client::{Consumer, Producer};

@@ -1,7 +1,7 @@
 //! Tables for a terminal. Columns that do not fit continue in another table below.
 
-use tribunal_results::FaultGrid;
 use tribunal_results::artifact::{Outcome, RunArtifact};
+use tribunal_results::{FaultGrid, TextTable, operations};
 use tribunal_scenario::one_line;
 
 use super::style::{Style, hanging, pad};
@@ -49,6 +49,21 @@ pub(super) fn draw(rows: &[Row], style: Style) -> String {
         from = to;
     }
     drawn
+}
+
+/// A table without colors.
+pub(super) fn of_text(table: &TextTable, style: Style) -> String {
+    let head: Vec<String> = table.columns.iter().map(ToString::to_string).collect();
+    let row = |cells: &Vec<String>| Row {
+        name: cells[0].clone(),
+        cells: cells[1..].iter().map(|cell| (None, cell.clone())).collect(),
+    };
+    draw(&[&head].into_iter().chain(&table.rows).map(row).collect::<Vec<_>>(), style)
+}
+
+/// The rolling restarts and reassignments of all variants.
+pub(super) fn operations(artifact: &RunArtifact, style: Style) -> String {
+    operations::table(artifact).map(|table| of_text(&table, style)).unwrap_or_default()
 }
 
 /// The grid of the report's first screen, with one line for each variant.

@@ -52,6 +52,7 @@ impl Page<'_> {
                 .map(|bench| super::bench::sections(bench, style))
                 .unwrap_or_default(),
             table::faults(self.artifact, style),
+            table::operations(self.artifact, style),
             self.expectations(style),
             self.table(style),
             self.not_tested(style),

@@ -146,7 +146,7 @@ pub(super) fn shared(
     let faults = fault::faults(
         sink,
         &top_of_faults,
-        (sites, &all),
+        (&mut *sites, &all),
         &|fault| of_faults.get(fault).copied().unwrap_or(0),
         run,
     );

@@ -188,6 +188,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, measured: &Measured) -> (Impact,
     cluster::add_outages(&mut impact, &sites, measured);
     if abandoned_runs > 0 {
         // Nobody knows how its faults and its backlogs would have ended.
+        impact.operations.clear();
         for account in impact.faults.values_mut().chain([&mut impact.whole, &mut impact.outside_faults]) {
             (account.cluster.outage, account.cluster.behind, account.recovery_ns) = (None, None, None);
             account.clients.iter_mut().for_each(|it| (it.outage, it.behind, it.ended) = (None, None, None));

@@ -71,8 +71,10 @@ impl<'a> Periods<'a> {
         let uses = |topic: &TopicName| is_mirror || inputs.contains(&topic) || client.writes(topic);
         let touches = |period: &&Period<'_>| match period.action {
             _ if period.is_elsewhere => is_mirror,
-            Action::Reassign { partition, .. } | Action::MoveLeader(partition) => {
-                partition.topic.is_internal() || uses(&partition.topic)
+            Action::MoveLeader(partition) => partition.topic.is_internal() || uses(&partition.topic),
+            Action::Reassign { .. } => {
+                let mut moved = run.view.hits.assignment(plan, period.fault).into_iter().flatten();
+                moved.any(|(partition, _)| partition.topic.is_internal() || uses(&partition.topic))
             }
             Action::AddPartitions { topic, .. } => uses(topic),
             _ => {

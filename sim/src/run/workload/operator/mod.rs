@@ -4,27 +4,32 @@
 mod alter;
 mod connectors;
 mod final_read;
+mod isrs;
 mod logs;
+mod placement;
 mod probe;
+mod reassign;
 mod streams;
 mod task;
+mod throttle;
 
 pub use alter::{add_partitions, alter_config};
 pub(super) use connectors::read_connector;
 pub use final_read::{committed_offsets, read_committed, read_everything};
+pub(in crate::run) use isrs::{IsrWait, wait_for_isrs};
 pub(in crate::run) use logs::read_logs;
 pub(super) use probe::PROBES;
 pub use probe::probe;
+pub(in crate::run) use reassign::{Reassigning, reassign};
 pub(super) use streams::{read_stream, time_results, write_input};
 pub(in crate::run) use task::FINAL_READ;
 pub use task::Progress;
 use tribunal_engine::client::{ClientError, Outcome};
 use tribunal_engine::driver::{Clock, Platform};
 use tribunal_engine::error::ErrorCode;
-use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
+use tribunal_engine::id::{PartitionIndex, TopicPartition};
 use tribunal_engine::message::{
-    AlterPartitionReassignmentsResponse, AlteredQuota, ElectLeadersRequest, NewTopic, QuotaChange,
-    QuotaChanges, QuotaSubject, Reassignment,
+    AlteredQuota, ElectLeadersRequest, NewTopic, QuotaChange, QuotaChanges, QuotaSubject,
 };
 use tribunal_runtime::SimPlatform;
 use tribunal_scenario::Plan;
@@ -90,33 +95,6 @@ pub fn set_quotas(cluster: &mut Cluster, plan: &Plan) -> Progress {
         let admin = admin(&platform, &bootstrap, &rng);
         let is_set = |altered: &AlteredQuota| !altered.error.is_error();
         while !admin.alter_client_quotas(quotas.clone()).await.ok().is_some_and(|it| it.iter().all(is_set)) {
-            platform.clock().sleep(LOOK_AGAIN).await;
-        }
-    })
-}
-
-/// Moves a partition to other replicas, as `kafka-reassign-partitions` does: asks until the controller agrees, then
-/// looks until nothing of it is under way.
-pub fn reassign(cluster: &mut Cluster, partition: &TopicPartition, replicas: &[NodeId]) -> Progress {
-    let (bootstrap, rng) =
-        (cluster.bootstrap(), cluster.rng().fork(&format!("operator/reassign/{partition}")));
-    let (partition, replicas) = (partition.clone(), replicas.to_vec());
-    run(cluster, async move |platform: SimPlatform| {
-        let admin = admin(&platform, &bootstrap, &rng);
-        let moved = Reassignment { partition: partition.clone(), replicas: Some(replicas.clone()) };
-        let accepted = |outcome: Outcome<AlterPartitionReassignmentsResponse>| {
-            let answer = outcome.ok();
-            answer
-                .is_some_and(|it| !it.error.is_error() && it.partitions.iter().all(|it| !it.error.is_error()))
-        };
-        while !accepted(admin.alter_partition_reassignments(vec![moved.clone()]).await) {
-            platform.clock().sleep(LOOK_AGAIN).await;
-        }
-        loop {
-            let listed = admin.list_partition_reassignments(Some(vec![partition.clone()])).await.ok();
-            if listed.is_some_and(|it| !it.error.is_error() && it.partitions.is_empty()) {
-                return;
-            }
             platform.clock().sleep(LOOK_AGAIN).await;
         }
     })

@@ -1,11 +1,10 @@
 //! The plan of a measurement, and the tables that only its result has.
 
-use tribunal_results::TextTable;
 use tribunal_results::artifact::Bench;
 use tribunal_scenario::one_line;
 
 use crate::cli::style::{Style, hanging, pad};
-use crate::cli::table::{self, Row};
+use crate::cli::table::of_text as draw;
 
 /// The width of the names in a plan.
 const NAMES: usize = 12;
@@ -17,15 +16,6 @@ pub(super) fn plan(lines: &[(&str, String)], style: Style) -> String {
         format!("{}{}\n", style.bold(&pad(name, NAMES)), hanging(&one_line(text), NAMES, style.width))
     };
     lines.iter().map(line).collect()
-}
-
-fn draw(table: &TextTable, style: Style) -> String {
-    let head: Vec<String> = table.columns.iter().map(ToString::to_string).collect();
-    let row = |cells: &Vec<String>| Row {
-        name: cells[0].clone(),
-        cells: cells[1..].iter().map(|cell| (None, cell.clone())).collect(),
-    };
-    table::draw(&[&head].into_iter().chain(&table.rows).map(row).collect::<Vec<_>>(), style)
 }
 
 /// The rate and the latency of each run.

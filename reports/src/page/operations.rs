@@ -1,0 +1,21 @@
+//! Rolling restarts and reassignments: how long each took, what it moved, and the latency meanwhile.
+
+use maud::{Markup, html};
+use tribunal_results::artifact::RunArtifact;
+use tribunal_results::operations;
+
+pub(super) fn any(artifact: &RunArtifact) -> bool {
+    artifact.variants.iter().any(|variant| !variant.figures.impact.operations.is_empty())
+}
+
+pub(super) fn section(artifact: &RunArtifact) -> Markup {
+    html! {
+        @if let Some(table) = operations::table(artifact) {
+            section aria-labelledby="operations" {
+                h2 id="operations" { "Operations" }
+                (super::bench::table("Each operation in its worst run, with the produce latency of all runs", &table))
+                @for text in operations::details(artifact) { p { (text) } }
+            }
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! What a reassignment moved, whether it can finish under the load, and what it would take with the data that is already there.
+
+use tribunal_engine::time::Duration;
+use tribunal_results::artifact::{Extrapolation, Obstacle, ObstacleKind, Operation, OperationEnd};
+use tribunal_results::{Cause, Explanation, format};
+use tribunal_scenario::plan::THROTTLED_RATES;
+
+use super::capacity::{Capacity, Limit, Usage};
+use super::{Firing, nanos, obstacle};
+use crate::evidence::operation::{Side, Transfer};
+
+/// The throttle that is proposed is this much above the load.
+const HEADROOM: f64 = 1.5;
+
+struct Reassignment<'a> {
+    firing: Firing<'a>,
+    transfer: &'a Transfer,
+    capacity: Capacity<'a>,
+}
+
+pub(super) fn complete(firing: Firing<'_>, transfer: &Transfer, operation: Operation) -> Operation {
+    let Firing { run, fault, name, .. } = firing;
+    let moved_bytes = Some(transfer.copies.iter().map(|copy| copy.copied).sum());
+    let operation = Operation { steps: transfer.copies.len() as u64, moved_bytes, ..operation };
+    if let Some((partition, replicas, left)) = &transfer.misfit {
+        let text =
+            format!("{name} moved nothing: {partition} needs {replicas} brokers, and it would leave {left}");
+        let remedy = "Drain fewer brokers, add some first, or lower the replication factor.";
+        let obstacle = Some(obstacle(ObstacleKind::Refused, text, remedy));
+        return Operation { end: OperationEnd::Unfinished, obstacle, ..operation };
+    }
+    let was_started = |id| run.view.partitions.values().any(|partition| partition.replicas.contains_key(id));
+    let end = match fault.ended.zip(transfer.load_ended) {
+        Some((ended, load_ended)) if ended <= load_ended => OperationEnd::UnderLoad,
+        // The operator gives up on a broker that was never added.
+        Some((ended, load_ended)) if transfer.copies.iter().all(|copy| was_started(&copy.broker)) => {
+            OperationEnd::AfterLoad(nanos(ended.since(load_ended)))
+        }
+        _ => OperationEnd::Unfinished,
+    };
+    let since = transfer.times.first().copied().or(transfer.planned).unwrap_or(run.load().0);
+    let own = Reassignment { firing, transfer, capacity: Capacity::of(firing, transfer, since) };
+    let seen = if end == OperationEnd::UnderLoad { None } else { own.seen_obstacle() };
+    let (extrapolated, computed) = own.extrapolation().unzip();
+    let obstacle = [computed.flatten(), seen].into_iter().flatten().max_by_key(|obstacle| obstacle.kind);
+    Operation { end, extrapolated, obstacle, ..operation }
+}
+
+impl Reassignment<'_> {
+    /// The limits whose load is at least their rate, the most overloaded first.
+    fn overloaded(&self) -> Vec<(Limit, &Usage)> {
+        let all = self.capacity.limits.iter().filter(|(_, usage)| usage.load >= usage.rate);
+        let mut all: Vec<_> = all.map(|(limit, usage)| (*limit, usage)).collect();
+        all.sort_by(|(_, one), (_, other)| (other.load * one.rate).total_cmp(&(one.load * other.rate)));
+        all
+    }
+
+    /// The bytes that some new replicas lacked at each sample.
+    fn gaps(&self, copies: &[usize]) -> Vec<u64> {
+        let at = |sample: usize| copies.iter().map(|copy| self.transfer.copies[*copy].gaps[sample]).sum();
+        (0..self.transfer.times.len()).map(at).collect()
+    }
+
+    /// Whether their gap was no smaller in the last quarter of the samples than in the one before; `None` if there were too few. The
+    /// first half does not count, because a throttle lets a burst through at first.
+    fn is_losing(&self, copies: &[usize]) -> Option<bool> {
+        let throttle = &self.firing.plan.cluster.config.throttle;
+        let window = throttle.window_size.saturating_mul(u32::try_from(throttle.window_num).ok()?);
+        let (times, gaps) = (&self.transfer.times, self.gaps(copies));
+        let quarter = gaps.len() / 4;
+        if times.last()?.since(*times.first()?) < window || quarter == 0 {
+            return None;
+        }
+        let mut quarters =
+            gaps.rchunks(quarter).map(|gaps| gaps.iter().map(|gap| u128::from(*gap)).sum::<u128>());
+        let (last, before) = (quarters.next()?, quarters.next()?);
+        Some(last > 0 && last >= before)
+    }
+
+    /// What the samples show of one that had not finished when the load ended. One whose gap shrinks is only long.
+    fn seen_obstacle(&self) -> Option<Obstacle> {
+        let name = self.firing.name;
+        let mut throttles = self.overloaded();
+        throttles.retain(|(limit, _)| matches!(limit, Limit::Throttle(..)));
+        if let Some((limit, usage)) =
+            throttles.iter().find(|(_, usage)| self.is_losing(&usage.copies) == Some(true))
+        {
+            return Some(self.too_slow(*limit, usage, ""));
+        }
+        let mut limits = self.capacity.limits.values();
+        let why = if throttles.iter().any(|(_, usage)| self.is_losing(&usage.copies).is_none()) {
+            "its throttle is below its load, but the load ended too soon to tell"
+        } else if limits.any(|usage| self.is_losing(&usage.copies) == Some(true)) {
+            "new replicas were not catching up when the load ended"
+        } else {
+            return None;
+        };
+        let text = format!("it is unknown whether {name} can finish under this load: {why}");
+        Some(obstacle(ObstacleKind::Undecided, text, "Increase `duration`, and end other faults earlier."))
+    }
+
+    /// `how` says if that is computed and was not seen.
+    fn too_slow(&self, limit: Limit, usage: &Usage, how: &str) -> Obstacle {
+        let name = self.firing.name;
+        let [rate, load, inflow] =
+            [usage.rate, usage.load, usage.inflow].map(|it| format!("{}/s", format::bytes(it as u64)));
+        let start = format!("{name} cannot finish under this load{how}");
+        let Limit::Throttle(side, broker) = limit else {
+            return obstacle(
+                ObstacleKind::TooSlow,
+                format!("{start}: it is limited by {limit} to {rate}, and needs {load}"),
+                "",
+            );
+        };
+        let cause = Cause::setting(THROTTLED_RATES[side as usize], usage.rate as u64);
+        let needed = match side {
+            _ if usage.rate < usage.inflow || load == inflow => format!("the inflow of {inflow}"),
+            Side::Leader | Side::Follower => {
+                format!("the {load} that followers fetch of an inflow of {inflow}")
+            }
+        };
+        let text = format!("{start}: its throttle of {rate} ({cause} on broker {broker}) is below {needed}");
+        let is_throttle = |limit: &Limit| matches!(limit, Limit::Throttle(..));
+        let throttles = self.capacity.limits.iter().filter(|(limit, _)| is_throttle(limit));
+        let most = throttles.map(|(_, usage)| usage.load).fold(0.0, f64::max);
+        let counts =
+            if most > usage.inflow { "Replicas in sync count against a throttle, too. " } else { "" };
+        let remedy = match self.overloaded().into_iter().find(|(limit, _)| !is_throttle(limit)) {
+            Some((limit, _)) => format!("No throttle would finish: the load also exceeds {limit}."),
+            None => {
+                format!("{counts}A throttle of {}/s would finish.", format::bytes(round_up(most * HEADROOM)))
+            }
+        };
+        Obstacle { kind: ObstacleKind::TooSlow, why: Explanation { text, causes: vec![cause] }, remedy }
+    }
+
+    /// The slowest limit decides: its backlog over the rate that the load leaves. `None` if the partitions hold no earlier data.
+    fn extrapolation(&self) -> Option<(Extrapolation, Option<Obstacle>)> {
+        let (Firing { plan, fault, .. }, copies) = (self.firing, &self.transfer.copies);
+        let data: Vec<u64> = copies.iter().map(|copy| plan.data_per_replica(&copy.partition.topic)).collect();
+        // Without a sample, the throttles are not known.
+        if data.iter().all(|bytes| *bytes == 0) || self.transfer.times.is_empty() {
+            return None;
+        }
+        let size = |copy: usize| (data[copy] + copies[copy].size) as f64;
+        let there: f64 = (0..copies.len()).map(size).sum();
+        if let Some((limit, usage)) = self.overloaded().first() {
+            let never =
+                Extrapolation { duration_ns: None, moved_bytes: there as u64, limit: limit.to_string() };
+            return Some((never, Some(self.too_slow(*limit, usage, " (extrapolated)"))));
+        }
+        let (mut times, mut slowest) = (vec![0.0_f64; copies.len()], None);
+        for (limit, usage) in &self.capacity.limits {
+            let time = usage.copies.iter().map(|copy| size(*copy)).sum::<f64>() / (usage.rate - usage.load);
+            usage.copies.iter().for_each(|copy| times[*copy] = time.max(times[*copy]));
+            slowest = slowest.filter(|(most, _)| *most >= time).or(Some((time, limit)));
+        }
+        let (seconds, limit) = slowest?;
+        let inflow = |copy: usize| self.capacity.inflows.get(&copies[copy].partition).copied().unwrap_or(0.0);
+        let meanwhile: f64 = times.iter().enumerate().map(|(copy, time)| inflow(copy) * time).sum();
+        let before = self.transfer.planned?.since(fault.began?);
+        let duration = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_add(before);
+        let moved_bytes = (there + meanwhile) as u64;
+        Some((
+            Extrapolation { duration_ns: Some(nanos(duration)), moved_bytes, limit: limit.to_string() },
+            None,
+        ))
+    }
+}
+
+/// The next number with two significant digits.
+fn round_up(value: f64) -> u64 {
+    let value = (value as u64).max(1);
+    let step = 10_u64.pow(value.ilog10().saturating_sub(1));
+    value.div_ceil(step) * step
+}
