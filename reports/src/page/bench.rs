@@ -15,7 +15,10 @@ pub(super) fn summary(bench: &Bench) -> Markup {
     html! {
         section aria-label="Rate and latency" {
             (table("Rate and latency of each run, measured from the scheduled send time", &bench.table()))
-            @for (index, search) in bench.searches.iter().enumerate() { (steps(index, search)) }
+            @for (index, search) in bench.searches.iter().enumerate() {
+                (steps(index, search))
+                p.small { "Short steps measure the page cache, not the disks. Use a longer --duration before you rely on the rate." }
+            }
         }
     }
 }
@@ -85,7 +88,7 @@ fn details(run: &BenchRun) -> Markup {
 }
 
 /// The curve of latency against rate, and its figures.
-fn steps(index: usize, search: &RateSearch) -> Markup {
+pub(super) fn steps(index: usize, search: &RateSearch) -> Markup {
     let point = |step: &RateStep| LoadPoint {
         offered: step.requested_per_second.max(1),
         carried: step.achieved_per_second,
@@ -107,6 +110,5 @@ fn steps(index: usize, search: &RateSearch) -> Markup {
             }
         }
         (table("All load levels", &search.table()))
-        p.small { "Short steps measure the page cache, not the disks. Use a longer --duration before you rely on the rate." }
     }
 }

@@ -10,10 +10,12 @@ pub(super) fn any(artifact: &RunArtifact) -> bool {
 
 pub(super) fn section(artifact: &RunArtifact) -> Markup {
     html! {
-        @if let Some(table) = operations::table(artifact) {
+        @if any(artifact) {
             section aria-labelledby="operations" {
                 h2 id="operations" { "Operations" }
-                (super::bench::table("Each operation in its worst run, with the produce latency of all runs", &table))
+                @if let Some(table) = operations::table(artifact) {
+                    (super::bench::table("Each operation in its worst run, with the produce latency of all runs", &table))
+                }
                 @for text in operations::details(artifact) { p { (text) } }
             }
         }

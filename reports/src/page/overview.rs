@@ -3,10 +3,10 @@
 use maud::{Markup, html};
 use tribunal_results::artifact::{Exhibit, Percentiles, RunArtifact, Variant};
 use tribunal_results::fault_grid::FaultGrid;
-use tribunal_results::format;
+use tribunal_results::{Benchmark, format};
 
-use super::alerts;
 use super::parts::{self, words};
+use super::{alerts, bench};
 use crate::chart::{self, Run};
 
 /// The grid is split after so many columns, of which the names of variants take two.
@@ -17,10 +17,26 @@ pub(super) fn section(artifact: &RunArtifact, shown: Option<(usize, &Variant, &E
     html! {
         @if !artifact.variants.is_empty() {
             section.overview aria-label="Overview" {
-                div.side-by-side { (grid(artifact)) (latency(artifact)) }
+                @if let Some(benchmark) = Benchmark::of(artifact) { (rows(artifact, &benchmark)) }
+                @else { div.side-by-side { (grid(artifact)) (latency(artifact)) } }
                 @if let Some((index, variant, exhibit)) = shown { (timeline(index, variant, exhibit)) }
             }
         }
+    }
+}
+
+/// A row for each variant, and the steps of searches.
+fn rows(artifact: &RunArtifact, benchmark: &Benchmark) -> Markup {
+    let values = artifact.least.iter().flat_map(|search| &search.tried).filter(|one| !one.why.is_empty());
+    let reasons: Vec<&String> = values.map(|one| &one.why).collect();
+    html! {
+        h2 { "Throughput and latency" }
+        (bench::table("Throughput, produce latency and verdict of each variant", &benchmark.table))
+        @for note in &benchmark.notes { p.small { (note) } }
+        @if !reasons.is_empty() {
+            details { summary { "Why values do not pass" } ul { @for why in reasons { li { (parts::with_code(why)) } } } }
+        }
+        @for (index, search) in artifact.searches.iter().enumerate() { (bench::steps(index, search)) }
     }
 }
 

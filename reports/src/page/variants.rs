@@ -104,7 +104,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                     p.muted { (UNLIMITED_LATENCY) }
                 }
                 @if let Some(label) = artifact.scale_label() { p { (label) } }
-                @else if artifact.variants.iter().any(Variant::has_producers) { (table(&artifact.variants)) }
+                @else if artifact.searches.is_empty() && artifact.variants.iter().any(Variant::has_producers) { (table(&artifact.variants)) }
                 (programs(&artifact.variants, "Streams", STREAMS, &Variant::stream_rows(&artifact.variants)))
                 (programs(&artifact.variants, "Connectors", CONNECTORS, &Variant::connector_rows(&artifact.variants)))
                 (programs(&artifact.variants, "Sites", SITES, &Variant::site_rows(&artifact.variants)))

@@ -31,7 +31,7 @@ mod workload;
 pub use board::Interrupts;
 pub use host::Access;
 pub use run::Progress;
-pub use search::Bound;
+pub use tribunal_sim::campaign::search::Bound;
 pub use workload::{Style, set_duration};
 
 /// A duration as the artifact has it.

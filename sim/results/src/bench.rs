@@ -73,7 +73,7 @@ impl Limit {
     /// Whether the cluster may accept more than the search found.
     #[must_use]
     pub fn is_ours(self) -> bool {
-        matches!(self, Limit::Generator | Limit::ByteBudget | Limit::Stopped)
+        matches!(self, Limit::Generator | Limit::ByteBudget | Limit::RunSize | Limit::Stopped)
     }
 
     fn sentence(self) -> &'static str {
@@ -83,6 +83,9 @@ impl Limit {
             Limit::Quota => "The limit was a quota: brokers throttled the clients.",
             Limit::Generator => "The limit was the generator: use more producers, --threads or processors.",
             Limit::ByteBudget => "The limit was the byte budget: raise --max-bytes, or shorten --duration.",
+            Limit::RunSize => {
+                "The limit was the size of a simulated run, not the cluster: search with a part of the brokers and partitions."
+            }
             Limit::Stopped => "The search stopped early.",
         }
     }
@@ -98,11 +101,16 @@ impl RateSearch {
     /// Its result and the limit.
     #[must_use]
     pub fn sentence(&self) -> String {
+        format!("{} {}", self.result(), self.limit.sentence())
+    }
+
+    /// Its result.
+    pub(crate) fn result(&self) -> String {
         let (bound, with) = (&self.bound, with(&self.variant));
         let passed = self.steps.iter().filter(|step| step.failure.is_none());
         let passed = passed.map(|step| step.requested_per_second).max();
         let failed = self.failed_per_second.map(|rate| format!("; {} failed", format::rate(rate)));
-        let result = match (self.highest_per_second, passed) {
+        match (self.highest_per_second, passed) {
             (Some(rate), _) if self.is_decided() => {
                 let (rate, failed) = (format::rate(rate), failed.unwrap_or_default());
                 format!("The highest rate that meets {bound}{with} is {rate}{failed}.")
@@ -112,8 +120,7 @@ impl RateSearch {
                 format::rate(rate)
             ),
             (None, None) => format!("No rate that was tried meets {bound}{with}."),
-        };
-        format!("{result} {}", self.limit.sentence())
+        }
     }
 
     /// Its steps, by rate.

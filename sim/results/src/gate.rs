@@ -22,7 +22,7 @@ impl Gate {
     /// The gate as an expectation of every variant.
     #[must_use]
     pub fn judge(self, artifact: &RunArtifact) -> Expectation {
-        let variants: Vec<&Variant> = artifact.variants.iter().collect();
+        let variants: Vec<&Variant> = artifact.deciding_variants();
         let findings = Scope { artifact, variants: &variants }.findings();
         let first = |ranks: &[Rank]| {
             findings.iter().find(|it| ranks.contains(&it.rank)).map(|it| it.sentence.clone())

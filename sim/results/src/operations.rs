@@ -27,7 +27,7 @@ pub fn named(action: &str, fault: &str) -> String {
 }
 
 /// For the headline: the operations of the variant in which one went worst.
-pub(crate) fn sentences(variants: &[&Variant]) -> Vec<String> {
+pub(crate) fn sentences(artifact: &RunArtifact, variants: &[&Variant]) -> Vec<String> {
     let worst =
         |variant: &&&Variant| variant.figures.impact.operations.values().map(Operation::severity).max();
     let Some(variant) = variants.iter().rev().max_by_key(worst) else { return Vec::new() };
@@ -35,7 +35,7 @@ pub(crate) fn sentences(variants: &[&Variant]) -> Vec<String> {
     all.sort_by_key(|(_, operation)| std::cmp::Reverse(operation.severity()));
     all.into_iter()
         .take(NAMED_MAX)
-        .filter_map(|(fault, operation)| described(variant, fault, operation))
+        .filter_map(|(fault, operation)| described(artifact, variant, fault, operation))
         .collect()
 }
 
@@ -46,7 +46,11 @@ pub fn details(artifact: &RunArtifact) -> Vec<String> {
         let obstacle = operation.obstacle.iter().flat_map(|it| {
             [format::sentence(&format!("{}{}", it.why.text, with(variant))), it.remedy.clone()]
         });
-        described(variant, fault, operation).into_iter().chain(obstacle).collect::<Vec<_>>().join(" ")
+        described(artifact, variant, fault, operation)
+            .into_iter()
+            .chain(obstacle)
+            .collect::<Vec<_>>()
+            .join(" ")
     };
     each(artifact).map(text).collect()
 }
@@ -58,12 +62,25 @@ fn each(artifact: &RunArtifact) -> impl Iterator<Item = (&Variant, &String, &Ope
 }
 
 /// `None` if its obstacle says everything.
-fn described(variant: &Variant, fault: &str, operation: &Operation) -> Option<String> {
+fn described(
+    artifact: &RunArtifact,
+    variant: &Variant,
+    fault: &str,
+    operation: &Operation,
+) -> Option<String> {
     let is_refused = operation.obstacle.as_ref().is_some_and(|it| it.kind == ObstacleKind::Refused);
     if is_refused || operation.moved_bytes.is_none() && operation.end == OperationEnd::Unfinished {
         return None;
     }
     let name = format!("{}{}", named(&operation.action, fault), with(variant));
+    if artifact.is_scaled() {
+        let end = match operation.end {
+            OperationEnd::UnderLoad => "finished under the reduced load",
+            OperationEnd::AfterLoad(_) => "finished only after the load had ended",
+            OperationEnd::Unfinished => "did not finish even without load",
+        };
+        return Some(format::sentence(&format!("{name} {end}")));
+    }
     let time = format::long_duration(operation.duration_ns);
     let work = match operation.moved_bytes {
         Some(bytes) => format!("moved {}", format::bytes(bytes)),
@@ -97,7 +114,7 @@ fn described(variant: &Variant, fault: &str, operation: &Operation) -> Option<St
     Some(format::sentence(&text) + &latency)
 }
 
-/// A row for each operation of each variant; `None` without any.
+/// A row for each operation of each variant; `None` without any, or in a scaled run.
 #[must_use]
 pub fn table(artifact: &RunArtifact) -> Option<TextTable> {
     let latency = |it: Percentiles| match it.samples {
@@ -125,5 +142,5 @@ pub fn table(artifact: &RunArtifact) -> Option<TextTable> {
     };
     let rows: Vec<Vec<String>> = each(artifact).map(row).collect();
     let columns = &["operation", "duration under load", "moved", "produce p50 / p99", "outside faults"];
-    (!rows.is_empty()).then_some(TextTable { columns, rows })
+    (!rows.is_empty() && !artifact.is_scaled()).then_some(TextTable { columns, rows })
 }

@@ -30,17 +30,7 @@ pub struct Draft(Table);
 impl Draft {
     /// A variant under another name. It has no expectations.
     pub fn of(scenario: &Scenario, variant: usize, name: &str) -> Draft {
-        // The text was read before, so nothing is wrong with it.
-        let bundle = Bundle::carried_by(&scenario.source);
-        let mut sink = Sink::of(&bundle);
-        let root = include::merged(&bundle, &mut sink);
-        let matrix = Matrix::read(&mut sink, &Section { path: "", table: &root, head: Span::default() });
-        let mut file = matrix.materialize(&mut sink, &root, &matrix.combinations[variant]);
-        counted::expand(&mut sink, &mut file);
-        file.entries.retain(|entry| {
-            ["assumed", "run"].contains(&entry.key.as_str()) || CHANGEABLE.contains(&entry.key.as_str())
-        });
-        let mut draft = Draft(table(&file));
+        let mut draft = Draft::tables(scenario, variant, true);
         draft.set(&["format"], i64::from(scenario.format));
         draft.set(&["name"], name);
         // The draft has the scale, so it needs the settings as they are written.
@@ -76,6 +66,23 @@ impl Draft {
                 table.insert(reassignment::TEXT_KEY.to_owned(), reassignment::json(all).trim_end().into());
             }
         }
+    }
+
+    /// The tables of a variant: with the copies of those that stand for several, or as they are written.
+    pub(crate) fn tables(scenario: &Scenario, variant: usize, has_copies: bool) -> Draft {
+        // The text was read before, so nothing is wrong with it.
+        let bundle = Bundle::carried_by(&scenario.source);
+        let mut sink = Sink::of(&bundle);
+        let root = include::merged(&bundle, &mut sink);
+        let matrix = Matrix::read(&mut sink, &Section { path: "", table: &root, head: Span::default() });
+        let mut file = matrix.materialize(&mut sink, &root, &matrix.combinations[variant]);
+        if has_copies {
+            counted::expand(&mut sink, &mut file);
+        }
+        file.entries.retain(|entry| {
+            ["assumed", "run"].contains(&entry.key.as_str()) || CHANGEABLE.contains(&entry.key.as_str())
+        });
+        Draft(table(&file))
     }
 
     /// Each site has its own merged settings, so those of `[cluster]` that are in a file or a text go into every site.

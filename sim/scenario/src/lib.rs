@@ -42,6 +42,7 @@ pub mod schema;
 mod secrets;
 pub mod seeds;
 mod settings;
+pub mod sweep;
 mod syntax;
 pub mod target;
 pub mod timer;

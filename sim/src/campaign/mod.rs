@@ -17,6 +17,7 @@ mod alerts;
 mod ended;
 mod pool;
 mod proof;
+pub mod search;
 mod shard;
 pub mod shrink;
 pub mod swarm;

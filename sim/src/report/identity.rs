@@ -20,6 +20,11 @@ pub(super) fn run_id(scenario: &Scenario, campaign: &Campaign, version: &str) ->
     let seeds: Vec<String> = campaign.seeds.iter().map(u64::to_string).collect();
     let labels = campaign.variants.iter().map(|result| scenario.variants[result.variant].label.as_str());
     let labels: Vec<&str> = labels.collect();
+    // The steps of two searches have the same text.
+    let steps = scenario.variants.iter().filter(|plan| !plan.run.warm_up.is_zero());
+    let steps: Vec<String> =
+        steps.map(|plan| format!("{:?}", (plan.peak_rate(), plan.run.duration))).collect();
+    let labels = [labels, steps.iter().map(String::as_str).collect()].concat();
     let hash =
         fnv(&[&scenario.source, version, &seeds.join(","), &labels.join(";"), scenario.run.network.name()]);
     format!("{:08x}", (hash >> 32) ^ (hash & 0xffff_ffff))

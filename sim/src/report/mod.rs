@@ -65,6 +65,8 @@ pub fn artifact(
         advice: campaign.advice.clone(),
         alerts: None,
         bench: None,
+        searches: Vec::new(),
+        least: None,
     };
     if let Some((label, seed)) = leading_case(&artifact) {
         artifact.run.reproduce = replay_command("report.html", &label, seed);

@@ -40,7 +40,11 @@ pub(super) fn variant(scenario: &Scenario, result: &VariantResult) -> Variant {
         seeds: result.summaries().count() as u64,
         simulated_ns: result.totals.simulated_ns,
         verdicts: verdict::guarantees(result),
-        figures: Figures { costs, ..figures(&result.totals, &faults) },
+        figures: Figures {
+            costs,
+            unmet: verdict::unmet(scenario, result),
+            ..figures(&result.totals, &faults)
+        },
         exhibit: result.exhibit.clone(),
     }
 }
@@ -180,6 +184,7 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
             .iter()
             .map(|(producer, one)| (producer.clone(), throughput(one)))
             .collect(),
+        unmet: None,
         costs: Costs::default(),
         impact: impact(totals),
     }

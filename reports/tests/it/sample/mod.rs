@@ -57,6 +57,8 @@ fn without_causes(windows: u64) -> RunArtifact {
     let file = "leader-crash.toml";
     RunArtifact {
         bench: None,
+        searches: Vec::new(),
+        least: None,
         format: FORMAT,
         run: RunIdentity { causes: Vec::new(), simulated: Vec::new(),
             scale_millionths: None,
@@ -177,6 +179,7 @@ fn figures(shape: &Shape) -> Figures {
         acked_per_second: 1_950,
         throughput: [].into(),
         acked_late: 0,
+        unmet: None,
         transactions: None,
         unread: [].into(),
         end_to_end: [].into(),

@@ -14,12 +14,12 @@ use tribunal_results::format;
 use tribunal_scenario::plan::Client;
 use tribunal_scenario::units::show;
 use tribunal_scenario::{Plan, Scenario};
+use tribunal_sim::campaign::search::{Bound, HOLD};
 
 use super::HookFile;
 use super::created::Real;
 use crate::client::Pausable;
 use crate::host::Access;
-use crate::search::{Bound, HOLD};
 use crate::value::HEAD_BYTES;
 use crate::workload::{Style, Workload, unsupported};
 use crate::{faults, size, topics};

@@ -9,10 +9,11 @@ use futures_util::FutureExt as _;
 use tribunal_engine::client::{Admin, block_on};
 use tribunal_engine::driver::real::{RealPlatform, raise_file_limit};
 use tribunal_engine::driver::{Clock as _, Platform as _};
-use tribunal_results::artifact::{Bench, Limit, RateSearch, RateStep, RunArtifact};
+use tribunal_results::artifact::{Bench, Limit, RateStep, RunArtifact};
 use tribunal_results::format;
 use tribunal_scenario::seeds::SeedSet;
 use tribunal_scenario::{Diagnostic, Plan, Scenario};
+use tribunal_sim::campaign::search::{Bound, HOLD, Search};
 use tribunal_sim::campaign::{Campaign, CampaignOptions, Ended, Gathered, SeedResult};
 
 use super::created::{Created, Leftovers, Real};
@@ -23,7 +24,7 @@ use crate::board::{Budget, Interrupts};
 use crate::nanos;
 use crate::result::{Extras, Judgement, artifact, bench_latency};
 use crate::run::{Progress, Run, Setup, run};
-use crate::search::{Bound, HOLD, Search};
+use crate::search::failure;
 
 /// How long after a load, and after a step of a search, overdue records are still sent.
 const GRACE: Duration = Duration::from_secs(10);
@@ -230,7 +231,7 @@ impl Session<'_> {
     async fn search(&mut self, plan: &Plan, seed: u64, bound: &Bound) -> Result<Run, String> {
         let (mut search, mut steps, mut last) =
             (Search::new(plan.peak_rate().unwrap_or(1_000.0)), Vec::new(), None::<Run>);
-        while let Some((rate, confirms)) = search.next() {
+        while let Some((rate, confirms)) = search.next_step() {
             if last.as_ref().is_some_and(|run| !run.throttled().is_zero()) {
                 let rested = self.machine.platform.clock().now().mono.after(QUOTA_WINDOW);
                 while self.machine.platform.clock().now().mono < rested && self.interrupts.count() == 0 {
@@ -244,7 +245,7 @@ impl Session<'_> {
                 format!("{} step {} at {}", plan.label, steps.len() + 1, format::rate(requested_per_second));
             let run = self.run(step, seed, STEP_GRACE, name.trim_start()).await?;
             let judgement = Judgement::of(&run);
-            let failure = bound.failure(&judgement, confirms);
+            let failure = failure(bound, &judgement, confirms);
             let is_cut_short = matches!(failure, Some((_, Limit::ByteBudget)));
             search.take(failure.as_ref().map(|(_, limit)| *limit));
             steps.push(RateStep {
@@ -258,14 +259,7 @@ impl Session<'_> {
             });
             last = last.filter(|_| is_cut_short).or(Some(run));
         }
-        self.extras.bench.searches.push(RateSearch {
-            variant: plan.label.clone(),
-            bound: bound.to_string(),
-            steps,
-            highest_per_second: search.confirmed.map(|rate| rate.round() as u64),
-            failed_per_second: search.failed().map(|(rate, _)| rate.round() as u64),
-            limit: search.failed().map_or(Limit::Stopped, |(_, limit)| limit),
-        });
+        self.extras.bench.searches.push(search.result(&plan.label, bound, steps));
         last.ok_or_else(|| "the search made no step".to_owned())
     }
 }

@@ -4,14 +4,15 @@ use tribunal_engine::time::Duration;
 use tribunal_results::format;
 use tribunal_scenario::Guarantee;
 use tribunal_scenario::expr::{Expr, Facts, MaxOf, Metric, Quantity, Value, Window};
+use tribunal_sim::campaign::search::{SAMPLES_ABOVE_MIN, has_enough};
 use tribunal_sim::judge::measure::{Latencies, Span, Throughput};
 use tribunal_sim::judge::summary::ClaimAnswer;
 
-use super::{Judgement, SAMPLES_ABOVE_MIN, has_enough};
+use super::Judgement;
 use crate::client::Series;
 
 /// Whether a measurement has a quantity.
-pub(crate) fn is_measured(quantity: &Quantity) -> bool {
+fn is_measured(quantity: &Quantity) -> bool {
     use Quantity as Q;
     match quantity {
         Q::Max(MaxOf::Quantity(inner)) => matches!(**inner, Q::Lag(_)),

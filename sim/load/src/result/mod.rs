@@ -9,13 +9,13 @@ mod periods;
 use std::collections::BTreeMap;
 
 pub(crate) use artifact::{Extras, artifact};
-pub(crate) use facts::is_measured;
 use hdrhistogram::Histogram;
 use periods::Period;
 use tribunal_engine::time::{Duration, Instant};
-use tribunal_results::artifact::{BenchLatency, BenchRun, ClientImpact, ClientKind, Impact, LeaderChange};
+use tribunal_results::artifact::{BenchRun, ClientImpact, ClientKind, Impact, LeaderChange};
 use tribunal_results::format;
 use tribunal_scenario::{Guarantee, Scenario};
+pub(crate) use tribunal_sim::campaign::search::bench_latency;
 use tribunal_sim::campaign::{End, OutageFound, RunFigures, SeedCosts, Totals};
 use tribunal_sim::judge::measure::{Counts, Latencies, ProduceLatency, STOP_MIN, Span, Throughput, merged};
 use tribunal_sim::judge::promise::Verdict;
@@ -27,8 +27,6 @@ use crate::verify::{self, Case, Evidence, Findings, Kind};
 use crate::workload::{Place, Role};
 use crate::{nanos, timing};
 
-/// A percentile needs so many samples above it.
-const SAMPLES_ABOVE_MIN: u64 = 10;
 /// The generator is the limit if a thread is busier, or if the p99 of its delay is above this and half of the latency.
 const BUSY_MAX: f64 = 0.9;
 const DELAY_MAX: Duration = Duration::from_millis(20);
@@ -46,22 +44,6 @@ pub(crate) struct Judgement<'a> {
     delay: Latencies,
     /// Why the figures are those of the generator.
     pub(crate) generator_limit: Option<String>,
-}
-
-fn has_enough(samples: u64, hundredths: u16) -> bool {
-    samples * u64::from(10_000 - hundredths.min(10_000)) / 10_000 >= SAMPLES_ABOVE_MIN
-}
-
-pub(crate) fn bench_latency(all: &Latencies) -> BenchLatency {
-    let at = |hundredths| has_enough(all.samples(), hundredths).then(|| all.nanos_at(hundredths));
-    BenchLatency {
-        samples: all.samples(),
-        p50_ns: at(5_000),
-        p95_ns: at(9_500),
-        p99_ns: at(9_900),
-        p99_9_ns: at(9_990),
-        max_ns: all.max().map(nanos),
-    }
 }
 
 /// Which series are meant.

@@ -119,7 +119,8 @@ pub struct RateSearch {
     pub bound: String,
     /// In the order in which they ran.
     pub steps: Vec<RateStep>,
-    /// The highest rate that passed, and was confirmed by a longer step; absent if none was.
+    /// The highest rate that passed, and was confirmed by a longer step; absent if none was. A simulated search
+    /// gives a little less, because its steps are short.
     pub highest_per_second: Option<u64>,
     /// The lowest rate that failed; absent if none did.
     pub failed_per_second: Option<u64>,
@@ -156,6 +157,8 @@ pub enum Limit {
     Generator,
     /// `--max-bytes`.
     ByteBudget,
+    /// The records that one simulated run keeps.
+    RunSize,
     /// A step violated a guarantee, could not be verified, or was interrupted.
     Stopped,
 }

@@ -15,6 +15,7 @@ mod connector;
 mod exhibit;
 mod group;
 mod impact;
+mod least;
 mod load;
 mod loss;
 mod metrics;
@@ -41,6 +42,7 @@ pub use exhibit::{
 };
 pub use group::{GroupCauses, GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
 pub use impact::{Account, Behind, ClientImpact, ClientKind, ClusterImpact, Ended, Harm, Impact, Stop};
+pub use least::{LeastSearch, TriedValue, ValueResult};
 pub use load::{Backlog, LimitReached, Throughput};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use metrics::{MetricSeries, Metrics};
@@ -100,6 +102,12 @@ pub struct RunArtifact {
     /// What was measured on a real cluster; absent if the runs were simulated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bench: Option<Bench>,
+    /// The simulated searches of `--find-rate`. Each variant is then a step of one of them, not a variant of the scenario.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub searches: Vec<RateSearch>,
+    /// The search of `--find-least`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub least: Option<LeastSearch>,
 }
 
 /// Who ran, and how to run it again.

@@ -114,6 +114,9 @@ pub struct Figures {
     /// How transactions ended; absent if there were none, and in older files.
     #[serde(default)]
     pub transactions: Option<TransactionFigures>,
+    /// The worst status of the scenario's expectations in this variant alone; absent if all are met, and in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unmet: Option<super::ExpectationStatus>,
     /// What writes cost, seed by seed and fault by fault; empty in older files.
     #[serde(default)]
     pub costs: Costs,

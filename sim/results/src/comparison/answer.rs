@@ -43,7 +43,8 @@ struct Writer<'t, 'a> {
 pub(super) fn recommend<'a>(table: &Table<'a>, best: &[usize]) -> Option<Answer<'a>> {
     let worse: Vec<usize> = table.all().filter(|one| !best.contains(one)).collect();
     let wins = |row: &Row<'_>, one: usize| worse.iter().any(|other| row.column.is_better(one, *other));
-    let decisive = table.ranked().find(|row| best.iter().any(|one| wins(row, *one)))?;
+    let won = || table.ranked().filter(|row| best.iter().any(|one| wins(row, *one)));
+    let decisive = won().find(|row| !is_untried(table, row)).or_else(|| won().next())?;
     let figure = |one: usize| decisive.column.figures[one];
     let worst =
         best.iter().filter(|one| wins(decisive, **one)).filter_map(|one| Some(figure(*one)?.worst)).max();
@@ -57,7 +58,13 @@ pub(super) fn recommend<'a>(table: &Table<'a>, best: &[usize]) -> Option<Answer<
     let first = *best.first()?;
     let mut writer = Writer { table, named: Vec::new() };
     let recommended = recommended(table, decisive, &best);
-    let sentence = writer.recommendation(decisive, &best, recommended.as_deref());
+    let mut sentence = writer.recommendation(decisive, &best, recommended.as_deref());
+    let mut measured = table.ranked().filter(|row| is_untried(table, decisive) && !is_untried(table, row));
+    if let Some((row, faster)) =
+        measured.find_map(|row| Some((row, table.all().find(|other| row.column.is_better(*other, first))?)))
+    {
+        sentence = format!("{}. {sentence}", writer.each(row, &[faster, first]));
+    }
     let mut details = writer.others(decisive, first, &worse);
     details.extend(writer.costs(decisive, first));
     details.extend(risks(table, decisive, first, &worse));
@@ -89,6 +96,11 @@ pub(super) fn trade_off<'a>(table: &Table<'a>, sides: &[usize]) -> Option<Answer
     let sentence =
         format!("No variant is best: there is a trade-off between {}.", names(table, &sides, "and"));
     Some(writer.answer(sentence, &details, decisive, &sides))
+}
+
+/// Without faults, no promise was put to the test. It still decides what is recommended, but what was measured leads.
+fn is_untried(table: &Table<'_>, row: &Row<'_>) -> bool {
+    table.artifact.is_benchmark() && matches!(row.criterion, Criterion::Promise(_))
 }
 
 /// What to use for the `best` choices; `None` for a protocol of the simulation, which nobody can set.
@@ -173,9 +185,10 @@ impl<'a> Writer<'_, 'a> {
                 true => String::new(),
                 false => format!(", whereas {} {}", table.name(best), self.says(row, best)),
             };
-            sentences.push(format!("{}{more}{own}.", self.each(row, &beaten)));
+            sentences.push((is_untried(table, row), format!("{}{more}{own}.", self.each(row, &beaten))));
         }
-        sentences
+        sentences.sort_by_key(|(is_untried, _)| *is_untried);
+        sentences.into_iter().map(|(_, sentence)| sentence).collect()
     }
 
     /// The criteria on which another choice is better than the `best`, and the problems that it has in any case.

@@ -433,7 +433,9 @@ impl Criterion<'_> {
     /// Whether its figure holds only for the load that ran.
     fn is_of_capacity(self) -> bool {
         self.priority() == Priority::Latency
-            || [&PRODUCER_BACKLOG, &CONSUMER_BACKLOG, &CATCH_UP, &BLOCKED].iter().any(|one| self.is(one))
+            || [&PRODUCER_BACKLOG, &CONSUMER_BACKLOG, &CATCH_UP, &BLOCKED, &OPERATIONS]
+                .iter()
+                .any(|one| self.is(one))
     }
 
     pub(super) fn is(self, measure: &Measure) -> bool {

@@ -30,6 +30,7 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison<'_>> {
     // The runs of searches have different rates, and those of a generator at its limit measure the generator.
     let is_unfair = |bench: &crate::artifact::Bench| !bench.searches.is_empty() || !bench.doubts().is_empty();
     if verdicts.any(|verdict| verdict.outcome == Outcome::Broken)
+        || artifact.is_search()
         || artifact.bench.as_ref().is_some_and(is_unfair)
     {
         return None;

@@ -118,7 +118,7 @@ pub(super) fn notes(Scope { artifact, variants }: Scope<'_, '_>) -> Vec<String> 
     let all = [
         readers::gave_up(variants),
         streams::waited_for_input(variants),
-        catch_up::sentence(variants).filter(|_| !artifact.is_scaled()),
+        catch_up::sentence(variants).filter(|_| !artifact.is_scaled() && artifact.searches.is_empty()),
         throughput::limit_reached(variants),
         artifact.alerts.as_ref().map(crate::artifact::AlertTrial::sentence),
         crate::assumptions::sentence(&artifact.assumptions),

@@ -14,7 +14,8 @@ use std::fmt;
 use rule::{Finding, Rank, Scope};
 
 use crate::artifact::{
-    Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, Outcome, RunArtifact, Subject, Variant,
+    Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LeastSearch, Outcome, RateSearch,
+    RunArtifact, Subject, Variant,
 };
 use crate::comparison::{Answer, Comparison, compare};
 use crate::sends::{failed_of, failures};
@@ -92,7 +93,7 @@ pub struct Headline {
 }
 
 impl Word {
-    fn outcome(self) -> Outcome {
+    pub(crate) fn outcome(self) -> Outcome {
         match self {
             Word::Unexpected | Word::Broken | Word::Failed => Outcome::Broken,
             Word::Allowed | Word::Stuck | Word::TooSlow | Word::Unavailable => Outcome::Allowed,
@@ -108,6 +109,11 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     let variants: Vec<&Variant> = artifact.variants.iter().collect();
     let all = Scope { artifact, variants: &variants };
     let (mut findings, comparison, unmet) = (all.findings(), compare(artifact), unexpected(all));
+    if let Some(search) = &artifact.least
+        && findings.first().is_none_or(|finding| finding.rank != Rank::Broken)
+    {
+        return of_least(all, search);
+    }
     if let Some(Comparison::Answer(answer)) = &comparison
         && unmet.is_none()
         && let Some(headline) = answered(all, answer)
@@ -115,8 +121,8 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
         return headline;
     }
     let lead = unmet.or_else(|| (!findings.is_empty()).then(|| findings.remove(0)));
-    let searches = artifact.bench.iter().flat_map(|bench| &bench.searches).filter(|one| one.is_decided());
-    let mut rates = searches.map(crate::artifact::RateSearch::sentence).collect::<Vec<_>>();
+    let mut rates: Vec<String> =
+        artifact.rate_searches().filter(|one| one.is_decided()).map(RateSearch::in_full).collect();
     let lead = lead.unwrap_or_else(|| match std::mem::take(&mut rates).as_slice() {
         [] => Finding::new(Rank::Undecided, Word::Held, None, &held(artifact)),
         rates => Finding::new(Rank::Undecided, Word::Answer, None, &rates.join(" ")).because(held(artifact)),
@@ -124,7 +130,7 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     let own = lead.variant.as_slice();
     let scope = Scope { artifact, variants: if own.is_empty() { &variants } else { own } };
     let mut cause = vec![lead.cause.clone()];
-    cause.extend(events::costs(artifact));
+    cause.extend(events::costs(artifact).filter(|_| !artifact.is_search()));
     cause.extend(
         sites::worst(scope.variants)
             .and_then(|variant| sites::consequences(variant, lead.rank != Rank::Lost)),
@@ -140,7 +146,9 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     let named = |finding: &Finding<'_>| finding.verdict.map(|it| (it.guarantee.clone(), it.outcome));
     findings.retain(|it| it.sentence != lead.cause && (it.verdict.is_none() || named(it) != named(&lead)));
     let mut also = others(artifact, &findings, lead.verdict.map(|it| (it.guarantee.as_str(), it.outcome)));
-    also.extend(rates.into_iter().chain(extent::notes(all)));
+    also.extend(
+        rates.into_iter().chain(artifact.least.iter().map(LeastSearch::sentence)).chain(extent::notes(all)),
+    );
     match comparison.filter(|_| lead.word.outcome() != Outcome::Broken) {
         Some(Comparison::Answer(answer)) => also.extend([answer.sentence, answer.details]),
         Some(Comparison::Tie(sentence)) if lead.word == Word::Held => also.push(sentence),
@@ -210,6 +218,34 @@ fn answered(all: Scope<'_, '_>, answer: &Answer<'_>) -> Option<Headline> {
         &also,
     );
     Some(Headline { recommended: answer.recommended.clone(), ..headline })
+}
+
+/// The answer of a search for the least value. What other values have shown is no finding.
+fn of_least(all: Scope<'_, '_>, search: &LeastSearch) -> Headline {
+    let (artifact, variants) = (all.artifact, all.artifact.deciding_variants());
+    let (scope, mut cause) = (Scope { artifact, variants: &variants }, search.reasons());
+    let kind = match search.status() {
+        ExpectationStatus::Met => (Word::Answer, Outcome::Held),
+        ExpectationStatus::NotMet => (Word::Answer, Outcome::Broken),
+        ExpectationStatus::Inconclusive => (Word::Undecided, Outcome::NotTested),
+    };
+    cause.extend(search.least().map(|_| confidence(artifact)));
+    let headline = Headline::new(artifact, kind, search.sentence(), &cause, &extent::notes(scope));
+    Headline { variant: variants.first().map(|variant| variant.label.clone()), ..headline }
+}
+
+/// The gravest reason why a run misses an expectation or its check mark, and whether that is certain or undecided.
+#[must_use]
+pub fn objection(artifact: &RunArtifact) -> Option<(ExpectationStatus, String)> {
+    let variants: Vec<&Variant> = artifact.variants.iter().collect();
+    let all = Scope { artifact, variants: &variants };
+    let (certain, doubts): (Vec<_>, Vec<_>) =
+        all.findings().into_iter().partition(|it| it.rank != Rank::Undecided);
+    let told = |status, it: Finding<'_>| (status, format!("{} {}", it.sentence, it.cause).trim().to_owned());
+    let undecided = artifact.expectations.iter().find(|one| one.status == ExpectationStatus::Inconclusive);
+    (certain.into_iter().next().or_else(|| unexpected(all)).map(|it| told(ExpectationStatus::NotMet, it)))
+        .or_else(|| doubts.into_iter().next().map(|it| told(ExpectationStatus::Inconclusive, it)))
+        .or_else(|| undecided.map(|one| (one.status, one.sentence.clone())))
 }
 
 /// The findings that do not lead, and the violated guarantees that neither they nor the lead have `named`.

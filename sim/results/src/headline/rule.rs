@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::{Word, extent};
 use crate::artifact::{
-    ClientImpact, ClientKind, GuaranteeVerdict, ObstacleKind, Outcome, RunArtifact, Stop, Variant,
+    ClientImpact, ClientKind, GuaranteeVerdict, ObstacleKind, Outcome, RateSearch, RunArtifact, Stop, Variant,
 };
 use crate::sends::{failed_of, failed_share, failures};
 use crate::variant::{FIRST_QUESTION, is_of_progress, with};
@@ -100,7 +100,12 @@ impl<'a> Scope<'_, 'a> {
             self.untested().or_else(|| self.undecided().or_else(|| self.waiting()).filter(|_| !has_ended)),
         ];
         let doubts = self.artifact.bench.iter().flat_map(crate::artifact::Bench::doubts);
-        let doubts = doubts.map(|sentence| Finding::new(Rank::Undecided, Word::Undecided, None, &sentence));
+        let is_meant = |search: &&RateSearch| self.variants.iter().any(|it| it.label == search.variant);
+        let searches =
+            self.artifact.searches.iter().filter(|search| !search.is_decided() && is_meant(search));
+        let doubts = doubts
+            .chain(searches.map(RateSearch::in_full))
+            .map(|sentence| Finding::new(Rank::Undecided, Word::Undecided, None, &sentence));
         all.into_iter().flatten().chain(doubts).collect()
     }
 
@@ -450,7 +455,7 @@ impl<'a> Scope<'_, 'a> {
     pub(super) fn extent(self, told: Option<u64>) -> Vec<String> {
         let variant =
             self.variants.iter().rev().max_by_key(|variant| variant.figures.impact.whole.longest_stop());
-        crate::operations::sentences(self.variants)
+        crate::operations::sentences(self.artifact, self.variants)
             .into_iter()
             .chain(variant.and_then(|variant| extent::stopped(variant, told)))
             .chain(extent::latency(self.variants).filter(|_| !self.artifact.is_scaled()))

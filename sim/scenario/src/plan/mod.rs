@@ -103,6 +103,8 @@ pub struct RunSettings {
     pub network: Network,
     /// The part of the written rates that the plans have.
     pub scale: Scale,
+    /// The first part of the load, which is not measured. Only a step of a search has one.
+    pub warm_up: Duration,
 }
 
 /// One axis of the matrix.

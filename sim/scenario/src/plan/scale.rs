@@ -11,7 +11,7 @@ use std::time::Duration;
 use tribunal_engine::config::throttle::ThrottleConfig;
 use tribunal_engine::config::{BrokerConfig, Properties};
 
-use super::{Pace, Plan, ProducerPlan, Scenario, Trigger};
+use super::{Pace, Plan, ProducerPlan, Scenario, THROTTLED_RATES, Trigger};
 use crate::action::Action;
 use crate::codes;
 use crate::diagnostic::TextProblem;
@@ -20,7 +20,6 @@ use crate::expr::{Expr, MaxOf, Quantity, Term, Value};
 use crate::units::{self, Rate};
 
 const MILLION: u32 = 1_000_000;
-const THROTTLES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 
 /// The part of its rates at which a scenario runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -178,6 +177,9 @@ impl Plan {
         self.run.scale = scale;
         self.sites.others.iter_mut().for_each(|site| site.scale_to(scale));
         self.multiply_rates(scale.factor());
+        // Nothing is extrapolated from a part of the load.
+        self.cluster.data_per_broker = None;
+        self.topics.iter_mut().for_each(|topic| topic.data = None);
         for connector in &mut self.connectors {
             connector.workload.interval = connector.workload.interval.div_f64(scale.factor());
         }
@@ -201,7 +203,7 @@ impl Plan {
 /// Returns whether there was one.
 fn scale_throttles(properties: &mut Properties, scale: Scale) -> bool {
     let mut found = false;
-    for (_, value) in properties.iter_mut().filter(|(name, _)| THROTTLES.contains(&name.as_str())) {
+    for (_, value) in properties.iter_mut().filter(|(name, _)| THROTTLED_RATES.contains(&name.as_str())) {
         if let Some(rate) = value.trim().parse().ok().filter(|rate| *rate != ThrottleConfig::UNLIMITED) {
             (*value, found) = (scale.of(rate).to_string(), true);
         }
@@ -212,6 +214,7 @@ fn scale_throttles(properties: &mut Properties, scale: Scale) -> bool {
 fn scale_action(action: &mut Action, scale: Scale) {
     match action {
         Action::AlterConfig(alteration) => _ = scale_throttles(&mut alteration.config, scale),
+        Action::Reassign { throttle: Some(rate), .. } => *rate = scale.of(*rate),
         Action::Disk(disk) => {
             if let DiskFaultKind::Full { free } = &mut disk.kind {
                 *free = scale.of(*free);

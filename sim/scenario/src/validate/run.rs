@@ -83,7 +83,15 @@ pub(super) fn settings(sink: &mut Sink<'_>, top: &Section<'_>) -> Option<RunSett
     let network = section.word(sink, "network", RUN).and_then(Network::named).unwrap_or(Network::Turmoil);
     let scale =
         section.quantity(sink, "scale", "a percentage", ["%", "%"], Scale::read).unwrap_or(Scale::FULL);
-    Some(RunSettings { duration: duration?, settle, settle_stated, seeds: seeds?, network, scale })
+    Some(RunSettings {
+        duration: duration?,
+        settle,
+        settle_stated,
+        seeds: seeds?,
+        network,
+        scale,
+        warm_up: Duration::ZERO,
+    })
 }
 
 /// Gives every variant the rates of the scenario's scale. Warnings are about the full rates, so this comes after them.

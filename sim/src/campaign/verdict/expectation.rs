@@ -61,6 +61,17 @@ pub fn expectations(scenario: &Scenario, campaign: &Campaign) -> Vec<Judgement> 
     judged
 }
 
+/// The worst status of the scenario's expectations in one variant; `None` if it meets them all.
+#[must_use]
+pub fn unmet(scenario: &Scenario, result: &VariantResult) -> Option<ExpectationStatus> {
+    let plan = &scenario.variants[result.variant];
+    let own = plan.expectations.iter().filter_map(|index| Some((*index, scenario.expectations.get(*index)?)));
+    let all: Vec<_> = own.map(|(index, one)| answer(&plan.label, index, one, result).status).collect();
+    [ExpectationStatus::NotMet, ExpectationStatus::Inconclusive]
+        .into_iter()
+        .find(|status| all.contains(status))
+}
+
 fn stated_one(
     scenario: &Scenario,
     campaign: &Campaign,

@@ -11,7 +11,7 @@ mod expectation;
 mod untested;
 
 pub use exit::{Exit, exit};
-pub use expectation::expectations;
+pub use expectation::{expectations, unmet};
 use tribunal_results::artifact::{Affected, GuaranteeVerdict, Outcome};
 use tribunal_results::{Cause, format};
 use tribunal_scenario::Guarantee;

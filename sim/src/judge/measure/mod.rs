@@ -451,7 +451,12 @@ fn felt(
 type Started = BTreeMap<u32, Instant>;
 
 /// Without the clients that a fault struck before, and those that waited, or worked off their start, far longer than a start takes.
+/// With a warm-up, all have started when it ends.
 fn started(plan: &Plan, run: &RunOutcome) -> Started {
+    if !plan.run.warm_up.is_zero() {
+        let at = run.load().0.after(plan.run.warm_up);
+        return (0..).zip(&run.history.producers).map(|(client, _)| (client, at)).collect();
+    }
     let struck = run.faults.iter().filter_map(|fault| fault.began).min();
     let mut started = BTreeMap::new();
     for (_, send) in run.history.load_sends() {

@@ -64,6 +64,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, Through
     let (start, end) = run.load();
     // The phase lasts longer if its end waits for a process that is stopping.
     let end = end.min(start.after(plan.run.duration));
+    let start = start.after(plan.run.warm_up).min(end);
     let of_table = |table: &ProducerPlan| {
         let clients = run.history.producers.iter().zip(&run.history.sends);
         let own = clients.filter(|(client, _)| client.table.as_ref() == Some(&table.name));
@@ -86,7 +87,7 @@ fn until<'a>(
 ) -> Throughput {
     let mut unwritten: Option<BTreeSet<RecordId>> = None;
     let mut throughput = Throughput { time: end.since(start), ..Throughput::default() };
-    for send in acked.filter(|send| send.completed <= Some(end)) {
+    for send in acked.filter(|send| send.completed.is_none_or(|at| (start..=end).contains(&at))) {
         let has_no_response = matches!(send.acknowledged(), Some((_, None)));
         if has_no_response
             && unwritten.get_or_insert_with(|| unwritten_at(run, end).collect()).contains(&send.record)

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use tribunal_results::artifact::RunArtifact;
 use tribunal_scenario::seeds::SeedSet;
+use tribunal_sim::campaign::search;
 
 use super::select::{AtScale, OnNetwork};
 use super::shard_file::{Head, Reader};
@@ -90,6 +91,11 @@ impl Which {
         }
         recorded.apply(&mut loaded.0);
         self.on.apply(&mut loaded.0);
+        if let Some(searches) = artifact.as_ref().map(|it| &it.searches).filter(|all| !all.is_empty()) {
+            loaded.0 = search::shown(&loaded.0, searches).ok_or_else(|| {
+                io::Error::other(format!("the searches in {file} do not match its scenario"))
+            })?;
+        }
         Ok(Some(Opened { file, loaded, seeds, artifact }))
     }
 

@@ -101,7 +101,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     section(&mut text, streams.style, "Settings", &settings(before, after), "no difference");
     section(&mut text, streams.style, "Figures", &figures(&pairs), none);
     write!(streams.out, "{text}")?;
-    let is_simulated = before.bench.is_none() && after.bench.is_none();
+    let is_simulated = [before, after].iter().all(|one| one.bench.is_none() && one.searches.is_empty());
     let exit = if is_simulated { first_event(before, after, pairs.first(), streams)? } else { Exit::Met };
     match arguments.fail_on {
         Some(FailOn::Worse) => Ok(exit.gravest(gate([before, after], &pairs, streams)?)),

@@ -16,9 +16,21 @@ const SIGNS: [&str; 9] = ["¹", "²", "³", "⁴", "⁵", "⁶", "⁷", "⁸", "
 
 /// The table and its footnotes.
 pub(super) fn draw(artifact: &RunArtifact, style: Style) -> String {
-    let mut table = Table { variants: &artifact.variants, rows: Vec::new(), notes: Vec::new() };
+    let mut table = Table::of(artifact);
     table.verdicts(artifact);
     table.figures(artifact);
+    with_notes(&table, style)
+}
+
+/// The figures that a benchmark's table does not have, after an empty line; nothing if there are none.
+pub(super) fn besides_benchmark(artifact: &RunArtifact, style: Style) -> String {
+    let mut table = Table::of(artifact);
+    let labels = table.rows.len();
+    table.figures(artifact);
+    if table.rows.len() == labels { String::new() } else { format!("\n{}", with_notes(&table, style)) }
+}
+
+fn with_notes(table: &Table<'_>, style: Style) -> String {
     let mut drawn = table::draw(&table.rows, style);
     drawn.extend(SIGNS.iter().zip(&table.notes).map(|(sign, note)| format!("{sign} {note}\n")));
     if table.notes.len() > SIGNS.len() {
@@ -35,6 +47,15 @@ struct Table<'a> {
 }
 
 impl Table<'_> {
+    /// With the labels of the variants.
+    fn of(artifact: &RunArtifact) -> Table<'_> {
+        let mut table = Table { variants: &artifact.variants, rows: Vec::new(), notes: Vec::new() };
+        if artifact.variants.iter().any(|variant| !variant.label.is_empty()) {
+            table.row("", |variant| Some(variant.label.clone()));
+        }
+        table
+    }
+
     /// The sign of a footnote.
     fn sign(&mut self, note: Option<String>) -> &'static str {
         let Some(note) = note else { return "" };
@@ -88,9 +109,6 @@ impl Table<'_> {
 
     fn verdicts(&mut self, artifact: &RunArtifact) {
         let variants = self.variants;
-        if variants.iter().any(|variant| !variant.label.is_empty()) {
-            self.row("", |variant| Some(variant.label.clone()));
-        }
         for guarantee in &artifact.guarantees {
             let cells = variants.iter().map(|variant| self.verdict(variant, &guarantee.id)).collect();
             self.rows.push(Row { name: guarantee.title.clone(), cells });
@@ -144,7 +162,11 @@ impl Table<'_> {
     fn of_producers_and_consumers(&mut self, artifact: &RunArtifact) {
         let variants = self.variants;
         let figures = || variants.iter().map(|variant| &variant.figures);
-        let unlimited = figures().flat_map(|all| &all.throughput).filter(|(_, one)| one.unlimited);
+        // The table of a benchmark has the figures of all producers together, and those of the slowest consumer.
+        let is_benchmark = artifact.is_benchmark();
+        let is_news = |clients: usize| !is_benchmark || clients > 1;
+        let producers = figures().map(|all| &all.throughput).filter(|all| is_news(all.len()));
+        let unlimited = producers.flatten().filter(|(_, one)| one.unlimited);
         self.of_clients(&FigureRow::of_each(
             variants,
             "producer",
@@ -157,13 +179,15 @@ impl Table<'_> {
         ));
         // A measurement has a table of its latencies, which leaves out percentiles that have too few samples.
         let is_measured = artifact.bench.is_some();
-        if !artifact.is_scaled() && (!is_measured || artifact.has_faults()) {
+        if !is_benchmark && !artifact.is_scaled() && (!is_measured || artifact.has_faults()) {
             self.row("produce p50 / p99 outside faults", |variant| {
                 Some(&variant.figures.latency.outside_faults).filter(|all| all.samples > 0).map(p50_and_p99)
             });
         }
-        let readers =
-            figures().flat_map(|all| all.end_to_end.keys()).filter(|_| !is_measured && !artifact.is_scaled());
+        let readers = figures()
+            .filter(|all| is_news(all.end_to_end.len()))
+            .flat_map(|all| all.end_to_end.keys())
+            .filter(|_| !is_measured && !artifact.is_scaled());
         self.of_clients(&FigureRow::of_each(
             variants,
             "consumer",
@@ -173,10 +197,12 @@ impl Table<'_> {
                 variant.figures.end_to_end.get(name).map(|all| FigureCell::new(p50_and_p99(all), all.p99_ns))
             },
         ));
-        self.row("longest write outage", |variant| {
-            let outage = variant.figures.longest_outage.as_ref()?;
-            Some(format!("{} (seed {})", format::duration(outage.end_ns - outage.start_ns), outage.seed))
-        });
+        if !is_benchmark || figures().any(|all| all.impact.whole.cluster.stop.is_some()) {
+            self.row("longest write outage", |variant| {
+                let outage = variant.figures.longest_outage.as_ref()?;
+                Some(format!("{} (seed {})", format::duration(outage.end_ns - outage.start_ns), outage.seed))
+            });
+        }
         if figures().any(|all| all.longest_read_outage.is_some()) {
             self.row("longest wait for a readable record", |variant| {
                 let outage = variant.figures.longest_read_outage.as_ref()?;
@@ -195,7 +221,9 @@ impl Table<'_> {
             },
         ));
         self.of_clients(&group_rows(artifact));
-        self.row("acknowledged records", |variant| Some(format::count(variant.figures.acked)));
+        if !is_benchmark {
+            self.row("acknowledged records", |variant| Some(format::count(variant.figures.acked)));
+        }
         self.unless_zero("failed records", |variant| Some(variant.figures.failed));
         self.unless_zero("records with unknown outcome", |variant| Some(variant.figures.unknown));
     }

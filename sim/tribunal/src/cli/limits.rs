@@ -115,6 +115,12 @@ pub(super) fn all() -> Vec<Limit> {
         limit("Size of a report or `run.json`, also unpacked", &REPORT.size()),
         limit("Size of a shard file", &SHARD.size()),
         limit("Unpacked size of one run in a shard file, or of a recompressed file", &SHARD_MEMBER.size()),
+        limit(
+            "Records in a step of `run --find-rate`; then it is undecided",
+            &tribunal_scenario::limits::unlimited_max(),
+        ),
+        limit("Values that `--find-least` runs", &tribunal_sim::campaign::search::VALUES_MAX),
+        limit("The end of its range", &tribunal_scenario::sweep::VALUE_MAX),
         limit("Shards of a campaign", &Shard::MAX),
         limit("Worlds of a swarm", &tribunal_scenario::seeds::SEEDS_MAX),
         limit("Levels of subdirectories that `merge` searches", &SHARD_DEPTH_MAX),

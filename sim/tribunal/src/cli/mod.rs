@@ -39,6 +39,7 @@ mod registry;
 mod replay;
 mod run;
 mod scheduler;
+mod search;
 mod select;
 mod serve;
 mod settings_read;

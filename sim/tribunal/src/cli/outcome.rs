@@ -152,20 +152,43 @@ pub(super) struct Places {
     pub(super) notes: Vec<String>,
 }
 
+/// A campaign and its artifact.
+pub(super) struct Judged<'a> {
+    pub(super) campaign: &'a Campaign,
+    /// The part of it that decides the exit code.
+    pub(super) deciding: &'a Campaign,
+    pub(super) artifact: RunArtifact,
+}
+
 /// Writes and prints what came of a campaign.
 pub(super) fn judge(
     output: &Output,
     places: Places,
-    (scenario, warnings): &Loaded,
+    loaded: &Loaded,
     campaign: &Campaign,
     stop: &AtomicBool,
     suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    let mut artifact = report::artifact(scenario, warnings, campaign, crate::version::VERSION);
+    let artifact = report::artifact(&loaded.0, &loaded.1, campaign, crate::version::VERSION);
+    present(output, places, loaded, Judged { campaign, deciding: campaign, artifact }, stop, suites, streams)
+}
+
+/// The same, where the artifact is made already.
+pub(super) fn present(
+    output: &Output,
+    places: Places,
+    (scenario, warnings): &Loaded,
+    Judged { campaign, deciding, mut artifact }: Judged<'_>,
+    stop: &AtomicBool,
+    suites: &mut Vec<quick_junit::TestSuite>,
+    streams: &mut Streams<'_>,
+) -> io::Result<Exit> {
     let gates: Vec<_> = output.fail_on.iter().map(|what| what.gate().judge(&artifact)).collect();
     artifact.expectations.extend(gates);
-    let mut exit = verdict::exit(scenario, campaign, &artifact.expectations);
+    let has_failed = campaign.failures().next().is_some();
+    let mut exit =
+        verdict::exit(scenario, if has_failed { campaign } else { deciding }, &artifact.expectations);
     let folder = (!output.no_report).then(|| places.folder.unwrap_or_else(|| files::folder_of(&artifact)));
     let report = folder.as_ref().map(|folder| folder.join(files::REPORT));
     let replayed = report.as_ref().map(|report| report.display().to_string()).or(places.scenario);
@@ -200,7 +223,7 @@ pub(super) fn judge(
     // Nobody wrote the expectations of a trial.
     let mut meaning = (exit == Exit::Met && file == new::TRIAL)
         .then_some("the cluster kept the guarantees of its settings");
-    if !output.no_advice && !campaign.partial {
+    if !output.no_advice && !campaign.partial && !artifact.is_search() {
         let advice = advice(scenario, output.jobs(), campaign, stop, streams.err_style.terminal);
         // Half of the trials would give other advice than all of them.
         if stop.load(Ordering::Relaxed) {

@@ -16,9 +16,10 @@ use tribunal_sim::campaign::{Campaign, CampaignOptions};
 use tribunal_sim::run::{Watch, run_watched};
 
 use super::cost::Cost;
-use super::outcome::{self, Output, Places};
+use super::outcome::{self, Judged, Output, Places};
 use super::progress::Shown;
 use super::scheduler::Asked;
+use super::search::{Searcher, Wanted};
 use super::shard_file::Head;
 use super::{Loaded, Streams, files, junit, new, select, shard};
 
@@ -30,6 +31,8 @@ Examples:
   tribunal run leader-crash --seeds 1..20 --variant acks=1
   tribunal run my-scenario.toml
   tribunal run production.toml --scale 5%
+  tribunal run production.toml --find-rate 'p99(produce) < 50ms'
+  tribunal run production.toml --find-least consumer.billing.members
   tribunal run alerts --alerts rules.yml
   tribunal run scenarios/*.toml --no-report --junit junit.xml
   tribunal run steady --json > run.json
@@ -43,6 +46,8 @@ pub(super) struct Arguments {
     files: Vec<PathBuf>,
     #[command(flatten)]
     how: How,
+    #[command(flatten)]
+    search: Wanted,
     /// Run only one shard of the seeds, for `tribunal merge`: 3/8, or auto in a job array (auto/8 on Kubernetes)
     #[arg(long, value_name = "I/N", requires = "out", conflicts_with_all = ["json", "junit", "no_report", "open", "alerts", "fail_on"])]
     shard: Option<Asked>,
@@ -107,7 +112,9 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             _ => out.join(format!("{:02}-{}", index + 1, files::stem(&file.to_string_lossy()))),
         });
         exit = exit.gravest(match super::load_quietly(file, streams)? {
-            Some(loaded) => judge(how, folder, loaded, Vec::new(), &stop, &mut suites, streams)?,
+            Some(loaded) => {
+                judge((how, &arguments.search), folder, loaded, Vec::new(), &stop, &mut suites, streams)?
+            }
             None => {
                 suites.push(junit::not_run(&file.to_string_lossy(), Exit::Usage));
                 Exit::Usage
@@ -154,13 +161,21 @@ pub(super) fn loaded(
 ) -> io::Result<Exit> {
     let stop = outcome::stop_on_interrupt();
     let mut suites = Vec::new();
-    let exit = judge(how, how.output.out.clone(), loaded.clone(), notes, &stop, &mut suites, streams)?;
+    let exit = judge(
+        (how, &Wanted::default()),
+        how.output.out.clone(),
+        loaded.clone(),
+        notes,
+        &stop,
+        &mut suites,
+        streams,
+    )?;
     outcome::conclude(&how.output, exit, &stop, suites)
 }
 
 /// Runs a scenario and writes and prints what came of it; its files go to `folder` if somebody said so.
 fn judge(
-    how: &How,
+    (how, wanted): (&How, &Wanted),
     folder: Option<PathBuf>,
     loaded: Loaded,
     mut notes: Vec<String>,
@@ -182,6 +197,21 @@ fn judge(
         }
     };
     how.output.check(folder.as_deref())?;
+    let (network, terminal) = (how.on.network, streams.err_style.terminal);
+    match (Searcher { loaded, options: &options, network, stop, terminal }).search(wanted) {
+        Some(Ok(found)) => {
+            notes.extend(found.notes);
+            let places = Places { folder, notes, scenario: None };
+            let judged =
+                Judged { campaign: &found.campaign, deciding: &found.deciding, artifact: found.artifact };
+            return outcome::present(&how.output, places, &found.loaded, judged, stop, suites, streams);
+        }
+        Some(Err((exit, problem))) => {
+            suites.push(junit::not_run(&name, exit));
+            return super::refuse(streams, &problem).map(|_| exit);
+        }
+        None => {}
+    }
     if let Some(warning) = Cost::of(scenario, &options).warning() {
         writeln!(streams.err, "tribunal: {warning}")?;
     }

@@ -105,6 +105,8 @@ pub(super) fn variants(scenario: &Scenario, wanted: &[String]) -> Result<Vec<usi
 pub(super) fn variant(scenario: &Scenario, wanted: Option<&str>) -> Result<usize, BadSelection> {
     let found = match wanted {
         Some(label) => matching(scenario, label),
+        // Of the steps of a search, the one with everything up can have no label.
+        None if scenario.variants.iter().any(|plan| plan.label.is_empty()) => matching(scenario, ""),
         None => (0..scenario.variants.len()).collect(),
     };
     match (found.as_slice(), wanted) {

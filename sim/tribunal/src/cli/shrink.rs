@@ -62,6 +62,10 @@ impl Arguments {
 /// Makes the case smaller and writes it.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let Some(opened) = arguments.which.open(streams)? else { return Ok(Exit::Usage) };
+    if opened.artifact.as_ref().is_some_and(|artifact| !artifact.searches.is_empty()) {
+        let problem = "the steps of --find-rate cannot be shrunk; give the scenario that rate, and shrink it";
+        return super::refuse(streams, problem);
+    }
     let scenario = &opened.loaded.0;
     let wanted = arguments.of.as_deref().map(|text| name_of(scenario, text)).transpose()?;
     let (variant, seeds) = case(&arguments.which, &opened, wanted.as_deref())?;

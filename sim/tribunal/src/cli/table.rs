@@ -1,7 +1,7 @@
 //! Tables for a terminal. Columns that do not fit continue in another table below.
 
-use tribunal_results::artifact::{Outcome, RunArtifact};
-use tribunal_results::{FaultGrid, TextTable, operations};
+use tribunal_results::artifact::{Outcome, RateSearch, RunArtifact};
+use tribunal_results::{Benchmark, FaultGrid, TextTable, operations};
 use tribunal_scenario::one_line;
 
 use super::style::{Style, hanging, pad};
@@ -51,14 +51,48 @@ pub(super) fn draw(rows: &[Row], style: Style) -> String {
     drawn
 }
 
-/// A table without colors.
-pub(super) fn of_text(table: &TextTable, style: Style) -> String {
+fn rows_of(table: &TextTable) -> Vec<Row> {
     let head: Vec<String> = table.columns.iter().map(ToString::to_string).collect();
     let row = |cells: &Vec<String>| Row {
         name: cells[0].clone(),
         cells: cells[1..].iter().map(|cell| (None, cell.clone())).collect(),
     };
-    draw(&[&head].into_iter().chain(&table.rows).map(row).collect::<Vec<_>>(), style)
+    [&head].into_iter().chain(&table.rows).map(row).collect()
+}
+
+/// A table without colors.
+pub(super) fn of_text(table: &TextTable, style: Style) -> String {
+    draw(&rows_of(table), style)
+}
+
+/// The steps of a search for a rate, below its variant.
+pub(super) fn steps(search: &RateSearch, table: &TextTable, style: Style) -> String {
+    let variant =
+        if search.variant.is_empty() { String::new() } else { format!("{}\n", style.bold(&search.variant)) };
+    variant + &of_text(table, style)
+}
+
+/// The steps of the simulated searches. The report has the details of a failure, for which a row has no room.
+pub(super) fn searches(artifact: &RunArtifact, style: Style) -> String {
+    let one = |search: &RateSearch| {
+        let mut table = search.table();
+        for cell in table.rows.iter_mut().filter_map(|row| row.last_mut()) {
+            cell.truncate(cell.find(": ").unwrap_or(cell.len()));
+        }
+        steps(search, &table, style)
+    };
+    artifact.searches.iter().map(one).collect::<Vec<_>>().join("\n")
+}
+
+/// A row for each variant, and the guarantees that were violated.
+pub(super) fn benchmark(benchmark: &Benchmark, style: Style) -> String {
+    let mut rows = rows_of(&benchmark.table);
+    for (row, outcome) in rows.iter_mut().skip(1).zip(&benchmark.outcomes) {
+        row.cells.last_mut().into_iter().for_each(|(color, _)| *color = Some(*outcome));
+    }
+    let mut drawn = draw(&rows, style);
+    drawn.extend(benchmark.notes.iter().map(|note| hanging(note, 2, style.width) + "\n"));
+    drawn
 }
 
 /// The rolling restarts and reassignments of all variants.
@@ -69,7 +103,7 @@ pub(super) fn operations(artifact: &RunArtifact, style: Style) -> String {
 /// The grid of the report's first screen, with one line for each variant.
 pub(super) fn faults(artifact: &RunArtifact, style: Style) -> String {
     let FaultGrid { columns, rows } = FaultGrid::of(artifact);
-    if rows.is_empty() {
+    if rows.is_empty() || artifact.is_benchmark() || artifact.is_search() {
         return String::new();
     }
     let head = Row { name: String::new(), cells: columns.into_iter().map(|name| (None, name)).collect() };

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use tribunal_results::artifact::{Advice, Expectation, ExpectationStatus, NotTested, Outcome, RunArtifact};
-use tribunal_results::{UNLIMITED_LATENCY, first_unmet, format, headline};
+use tribunal_results::{Benchmark, UNLIMITED_LATENCY, first_unmet, format, headline};
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::judge::exhibit;
 use tribunal_sim::report;
@@ -51,6 +51,7 @@ impl Page<'_> {
                 .as_ref()
                 .map(|bench| super::bench::sections(bench, style))
                 .unwrap_or_default(),
+            table::searches(self.artifact, style),
             table::faults(self.artifact, style),
             table::operations(self.artifact, style),
             self.expectations(style),
@@ -169,13 +170,20 @@ impl Page<'_> {
     }
 
     fn table(&self, style: Style) -> String {
-        let mut drawn = figures::draw(self.artifact, style);
+        let mut drawn = match Benchmark::of(self.artifact) {
+            Some(benchmark) if self.artifact.is_search() => table::benchmark(&benchmark, style),
+            Some(benchmark) => {
+                table::benchmark(&benchmark, style) + &figures::besides_benchmark(self.artifact, style)
+            }
+            None => figures::draw(self.artifact, style),
+        };
         if self.artifact.variants.iter().any(|variant| variant.unlimited_throughput().is_some()) {
             drawn.push_str(&format!("{}\n", hanging(UNLIMITED_LATENCY, 0, style.width)));
         }
         let mut verdicts = self.artifact.variants.iter().flat_map(|variant| &variant.verdicts);
         if verdicts.any(|verdict| verdict.outcome == Outcome::Held)
             && self.artifact.bench.is_none()
+            && self.artifact.searches.is_empty()
             && let Some(seeds) = self.artifact.variants.iter().map(|variant| variant.seeds).min()
         {
             drawn.push_str(&what_held_proves(seeds));

@@ -24,6 +24,7 @@ mod regressions;
 mod replay;
 mod scale;
 mod screen;
+mod search;
 mod secrets;
 mod serve;
 mod settings_files;

@@ -9,6 +9,7 @@ mod consumer;
 mod mirror;
 mod periods;
 mod producer;
+mod steady;
 mod stream;
 mod work;
 
@@ -183,6 +184,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, measured: &Measured) -> (Impact,
             ));
         }
         cluster::add_replication(&mut impact, *site);
+        steady::add_replicas(&mut impact, *site);
         periods.add_recovery(&mut impact);
     }
     cluster::add_outages(&mut impact, &sites, measured);

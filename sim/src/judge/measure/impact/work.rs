@@ -51,21 +51,32 @@ pub(super) fn stops(work: &[Work], usual: Duration) -> Vec<Span> {
     waits.filter(|wait| wait.length() >= STOP_MIN + usual).collect()
 }
 
+/// The least of these ages in each quarter of their time.
+fn least_by_quarter(ages: &[Duration]) -> Option<[Duration; 4]> {
+    let least = |quarter: usize| ages[ages.len() * quarter / 4..ages.len() * (quarter + 1) / 4].iter().min();
+    Some([*least(0)?, *least(1)?, *least(2)?, *least(3)?])
+}
+
 /// Whether a backlog grew whose oldest record had these ages, at even intervals: it was always older in the last quarter of the time
 /// than it was at best in the first one, and in the third. So neither batches nor a single delay count.
 #[must_use]
 pub fn has_grown(ages: &[Duration], usual: Duration) -> bool {
-    let least = |quarter: usize| ages[ages.len() * quarter / 4..ages.len() * (quarter + 1) / 4].iter().min();
-    let (Some(first), Some(third), Some(last)) = (least(0), least(2), least(3)) else { return false };
-    *last > *first + STOP_MIN + usual && last > third
+    least_by_quarter(ages)
+        .is_some_and(|[first, _, third, last]| last > first + STOP_MIN + usual && last > third)
 }
 
 /// The records that waited at the end of a time in which the backlog grew; `None` if it did not. `work` is in the order of `due`.
 pub(super) fn backlog(work: &[Work], time: Span, usual: Duration) -> Option<u64> {
+    left_if(work, time, |ages| time.length() >= TREND_MIN && has_grown(ages, usual))
+}
+
+/// The same for a short time, in which any growth by more than the margin counts.
+pub(super) fn growth(work: &[Work], time: Span, margin: Duration) -> Option<u64> {
+    left_if(work, time, |ages| least_by_quarter(ages).is_some_and(|[first, .., last]| last > first + margin))
+}
+
+fn left_if(work: &[Work], time: Span, has_grown: impl Fn(&[Duration]) -> bool) -> Option<u64> {
     const SAMPLES: u32 = 64;
-    if time.length() < TREND_MIN {
-        return None;
-    }
     let mut oldest = 0;
     let ages: Vec<Duration> = (1..=SAMPLES)
         .map(|sample| {
@@ -74,7 +85,7 @@ pub(super) fn backlog(work: &[Work], time: Span, usual: Duration) -> Option<u64>
             work.get(oldest).map_or(Duration::ZERO, |one| at.since(one.due))
         })
         .collect();
-    has_grown(&ages, usual).then(|| {
+    has_grown(&ages).then(|| {
         work[oldest..].iter().filter(|one| one.due <= time.end && time.end < one.until).count() as u64
     })
 }

@@ -127,6 +127,12 @@ impl Reassignment<'_> {
             if most > usage.inflow { "Replicas in sync count against a throttle, too. " } else { "" };
         let remedy = match self.overloaded().into_iter().find(|(limit, _)| !is_throttle(limit)) {
             Some((limit, _)) => format!("No throttle would finish: the load also exceeds {limit}."),
+            None if self.firing.plan.is_scaled() => {
+                format!(
+                    "{counts}The throttle and the inflow are both scaled to {}.",
+                    self.firing.plan.run.scale
+                )
+            }
             None => {
                 format!("{counts}A throttle of {}/s would finish.", format::bytes(round_up(most * HEADROOM)))
             }

@@ -4,7 +4,7 @@ use tribunal_results::artifact::Bench;
 use tribunal_scenario::one_line;
 
 use crate::cli::style::{Style, hanging, pad};
-use crate::cli::table::of_text as draw;
+use crate::cli::table::{self, of_text as draw};
 
 /// The width of the names in a plan.
 const NAMES: usize = 12;
@@ -28,12 +28,11 @@ pub(in crate::cli) fn sections(bench: &Bench, style: Style) -> String {
     let mut all = vec![rates(bench, style)];
     for search in &bench.searches {
         let short = "Short steps measure the page cache, not the disks. Use a longer --duration before you rely on the rate.";
-        let variant = if search.variant.is_empty() {
-            String::new()
-        } else {
-            format!("{}\n", style.bold(&search.variant))
-        };
-        all.push(format!("{variant}{}{}\n", draw(&search.table(), style), hanging(short, 0, style.width)));
+        all.push(format!(
+            "{}{}\n",
+            table::steps(search, &search.table(), style),
+            hanging(short, 0, style.width)
+        ));
     }
     if let [run] = &bench.runs[..]
         && !run.leader_changes.is_empty()

@@ -1,0 +1,102 @@
+//! Whether a load could go on for ever. A step of a search is short, so after its warm-up even a small backlog counts if it grows.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_results::artifact::{Behind, Impact};
+use tribunal_results::{Explanation, format};
+
+use super::work::{Work, growth};
+use super::{Facts, Site, Span};
+use crate::judge::measure::in_sync::{self, Gone};
+
+/// The time after the warm-up; `None` in a run without one.
+fn measured(site: Site<'_>) -> Option<Span> {
+    let (load, run) = (site.measured.load, &site.plan.run);
+    let end = load.end.min(load.start.after(run.duration));
+    (!run.warm_up.is_zero()).then(|| Span { start: load.start.after(run.warm_up), end })
+}
+
+/// The growth of a wait that is chance: a hundredth of the time, and what batches add if they are too long to average out.
+fn margin(time: Span, usual: Duration) -> Duration {
+    time.length() / 100 + if usual * 8 <= time.length() { usual / 4 } else { usual }
+}
+
+/// Whether a client's backlog grew.
+pub(super) fn behind(site: Site<'_>, facts: &Facts) -> Option<Behind> {
+    let time = measured(site)?;
+    let records = growth(&facts.work, time, margin(time, facts.usual))?;
+    Some(Behind { records, at_the_end: false, why: None })
+}
+
+/// Notes if replicas could not go on like this.
+pub(super) fn add_replicas(impact: &mut Impact, site: Site<'_>) {
+    let Some(time) = measured(site) else { return };
+    let why =
+        left_the_isr(site, time).or_else(|| slow_followers(site, time)).or_else(|| slow_disk(site, time));
+    let behind = &mut impact.whole.cluster.behind;
+    *behind = behind.take().or(why.map(|text| Explanation { text, causes: Vec::new() }));
+}
+
+fn left_the_isr(site: Site<'_>, time: Span) -> Option<String> {
+    in_sync::steps(&site.run.view, |partition| !partition.topic.is_internal()).iter().find_map(
+        |(partition, steps)| {
+            let within = steps.iter().filter(|step| (time.start..time.end).contains(&step.at));
+            let (broker, _) = within.flat_map(|step| &step.gone).find(|(_, why)| *why == Gone::Lagging)?;
+            Some(format!("An ISR shrank: broker {broker} fell out of that of {partition}."))
+        },
+    )
+}
+
+/// Without acks=all, no producer waits for followers, and they stay in the ISR for longer than a step lasts.
+fn slow_followers(site: Site<'_>, time: Span) -> Option<String> {
+    let partitions = site.run.view.partitions.iter().filter(|(partition, _)| !partition.topic.is_internal());
+    let mut work = Vec::new();
+    for (partition, state) in partitions {
+        let readable = site.readable(partition);
+        work.extend(
+            state.appends.iter().map(|one| Work::new(0, one.at, readable(one.batch.last), site.measured.end)),
+        );
+    }
+    work.sort_by_key(|one| one.due);
+    growth(&work, time, margin(time, Duration::ZERO))?;
+    let steps = in_sync::steps(&site.run.view, |partition| !partition.topic.is_internal());
+    let too_few = steps.iter().find_map(|(partition, steps)| {
+        let in_sync = steps.iter().rfind(|step| step.at < time.end)?.isr.len();
+        let least = site.run.view.partitions.get(*partition)?.min_insync_replicas;
+        (in_sync < least).then(|| {
+            format!(
+                "Nothing was committed: {partition} had an ISR of {in_sync}, and min.insync.replicas={least}."
+            )
+        })
+    });
+    Some(too_few.unwrap_or_else(|| "Followers fell behind.".to_owned()))
+}
+
+/// The page cache hides a disk that is too slow for longer than a step lasts.
+fn slow_disk(Site { plan, run, .. }: Site<'_>, time: Span) -> Option<String> {
+    let within = time.start..time.end;
+    let mut of_partitions: BTreeMap<&TopicPartition, u64> = BTreeMap::new();
+    for (_, send) in run.history.load_sends().filter(|(_, send)| within.contains(&send.intended)) {
+        if let Some((partition, _)) = send.acknowledged() {
+            *of_partitions.entry(partition).or_default() += run.history.bytes_of(plan, send);
+        }
+    }
+    let mut of_brokers: BTreeMap<NodeId, u64> = BTreeMap::new();
+    for (partition, bytes) in of_partitions {
+        let appends = run.view.partitions.get(partition).into_iter().flat_map(|state| &state.appends);
+        let brokers: BTreeSet<NodeId> =
+            appends.filter(|one| within.contains(&one.at)).map(|one| one.broker).collect();
+        brokers.into_iter().for_each(|broker| *of_brokers.entry(broker).or_default() += bytes);
+    }
+    let (broker, bytes) = of_brokers.into_iter().max_by_key(|(_, bytes)| *bytes)?;
+    let (needed, most) = ((bytes as f64 / time.length().as_secs_f64()) as u64, plan.cluster.disk.bandwidth);
+    (needed > most).then(|| {
+        format!(
+            "A disk fell behind: broker {broker} got {}/s, and writes {}/s.",
+            format::bytes(needed),
+            format::bytes(most)
+        )
+    })
+}
