@@ -115,7 +115,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
 
 const STREAMS: &str =
     "The delay of a result is the time from its timestamp until a read_committed consumer received it.";
-const SITES: &str = "Times are those of the worst run. A mirror's latency is from the acknowledgment at the source until the copy can be read.";
+const SITES: &str = "Times are those of the worst run, and a group's records in all sites are counted over all runs. A mirror's latency is from the acknowledgment at the source until the copy can be read.";
 const CONNECTORS: &str = "Changes are counted over all seeds. An unstored change is in Kafka, but would be written again after a restart.";
 
 /// The figures of stream processing applications, of connectors or of sites, a row for each variant.

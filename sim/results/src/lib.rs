@@ -27,6 +27,7 @@ pub mod group_figures;
 pub mod headline;
 mod impact;
 pub mod load_test;
+mod moves;
 pub mod operations;
 mod readers;
 mod scale;

@@ -2,15 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::artifact::{ClientImpact, Failover, GuaranteeVerdict, SiteFigures, SiteLoss, Tally, Variant};
+use crate::artifact::{
+    ClientImpact, Failover, GroupAccount, GuaranteeVerdict, SiteFigures, SiteLoss, Tally, Variant,
+};
 use crate::variant::{FigureCell, FigureRow, with};
-use crate::{Cause, format};
+use crate::{Cause, format, moves};
 
 /// The most groups that the headline names.
 const GROUPS_MAX: usize = 3;
+/// The most moves that it tells of.
+const MOVES_MAX: usize = 4;
 
 /// `12 records`, or `up to 12 records` if runs differ.
-fn records(tally: Tally, noun: &str) -> String {
+pub(crate) fn records(tally: Tally, noun: &str) -> String {
     let most = format::plural(tally.most, noun);
     if tally.mean() < tally.most || tally.total < tally.most.saturating_mul(tally.runs) {
         format!("up to {most}")
@@ -37,13 +41,40 @@ fn cells(figures: &SiteFigures) -> Vec<(&'static str, String, String, FigureCell
         add("oldest lost record (RPO)", time(loss.age_ns));
         loss.rto_ns.into_iter().for_each(|rto| add("clients work again (RTO)", time(rto)));
     }
+    for one in moves::in_order(figures) {
+        let owner = format!("{}, {} to {}", one.fault, one.from, one.to);
+        let mut add = |figure: &str, cell| cells.push(("move", owner.clone(), figure.to_owned(), cell));
+        add("not yet mirrored, mean / most", mean_and_most(one.behind));
+        add("oldest of them (RPO)", time(one.age_ns));
+        add("clients work again (RTO)", time(one.rto_ns));
+    }
     for one in &figures.failovers {
         let (repeated, skipped) =
             if one.is_real { ("repeated", "skipped") } else { ("would repeat", "would skip") };
+        let is_only =
+            figures.failovers.iter().filter(|it| it.group == one.group && it.to == one.to).count() == 1;
+        let after = if is_only || !one.is_real { String::new() } else { format!(" after {}", one.fault) };
         for (figure, tally) in [(repeated, one.repeated), (skipped, one.skipped)] {
-            let owner = format!("{} in {}", one.group, one.to);
+            let owner = format!("{} in {}{after}", one.group, one.to);
             cells.push(("failover", owner, format!("{figure}, mean / most"), mean_and_most(tally)));
         }
+    }
+    for (group, one) in &figures.accounts {
+        let rows = [
+            (
+                "processed once / repeatedly",
+                FigureCell::pair([one.once, one.repeatedly], "record", one.repeatedly),
+            ),
+            ("late and out of order", FigureCell::counted(one.late, "record")),
+            ("never processed", FigureCell::counted(one.unprocessed(), "record")),
+        ];
+        cells.extend(
+            rows.map(|(figure, cell)| ("account", format!("{group} in all sites"), figure.to_owned(), cell)),
+        );
+    }
+    for one in &figures.diverged {
+        let owner = format!("{} in {}, not in {}", one.topic, one.has, one.lacks);
+        cells.push(("divergence", owner, "mean / most".to_owned(), mean_and_most(one.records)));
     }
     for (name, mirror) in &figures.mirrors {
         let mut add =
@@ -131,6 +162,7 @@ pub(crate) fn worst<'a>(variants: &[&'a Variant]) -> Option<&'a Variant> {
         let of_groups = |count: fn(&Failover) -> u64| own.failovers.iter().map(count).max();
         (
             of_groups(|one| one.skipped.most).unwrap_or(0),
+            own.accounts.values().map(|account| account.stranded).max().unwrap_or(0),
             own.losses.iter().map(|loss| loss.records.most).max(),
             of_groups(|one| one.repeated.most),
         )
@@ -164,21 +196,57 @@ fn of_outage(outage: &SiteLoss) -> String {
     format!("While site {site} was down, {rpo}.{copied}")
 }
 
-/// What follows for clients from sites that were down, `with_losses` unless those were told.
-pub(crate) fn consequences(variant: &Variant, with_losses: bool) -> Option<String> {
+/// The recovery point and time of each move, and what it cost each group.
+fn of_moves(variant: &Variant) -> Vec<String> {
     let own = &variant.figures.sites;
-    let rto =
-        own.losses.iter().chain(&own.outages).filter_map(|loss| loss.rto_ns).max().map(|rto| match rto {
+    let has_returns = own.moves.iter().any(|one| one.is_return);
+    let named = if own.losses.is_empty() { with(variant) } else { String::new() };
+    // After a return, the account has what a group skipped in its own site.
+    let at_home = |one: &Failover| {
+        let group = variant.figures.groups.iter().find(|it| it.group == one.group && !has_returns);
+        group.and_then(|it| it.skipped).unwrap_or(0)
+    };
+    let groups = |is_meant: &dyn Fn(&Failover) -> bool| -> Vec<String> {
+        let meant = own.failovers.iter().filter(|one| is_meant(one)).take(GROUPS_MAX);
+        meant.map(|one| of_group(one, &named, at_home(one))).collect()
+    };
+    let (moves, mut all) = (moves::in_order(own), Vec::new());
+    // All clients that leave one outage have one recovery time.
+    if moves.iter().all(|one| one.follows_outage && one.from == moves[0].from) {
+        let rto = own.losses.iter().chain(&own.outages).filter_map(|loss| loss.rto_ns).max();
+        all.extend(rto.map(|rto| match rto {
             u64::MAX => "Some clients never worked again.".to_owned(),
             rto => {
                 format!("The clients that failed over worked again after {} (RTO).", format::duration(rto))
             }
-        });
+        }));
+        all.extend(groups(&|_| true));
+    } else {
+        for moved in moves.iter().take(MOVES_MAX) {
+            all.push(moves::of_move(moved));
+            all.extend(groups(&|one| one.fault == moved.fault && one.to == moved.to));
+        }
+        let more = moves.len().saturating_sub(MOVES_MAX) as u64;
+        all.extend(
+            (more > 0).then(|| format!("The figures have {}.", format::plural(more, "more failover"))),
+        );
+        all.extend(groups(&|one| !one.is_real));
+    }
+    let is_news = |account: &GroupAccount| {
+        has_returns || own.losses.is_empty() && (account.late > 0 || account.stranded > 0)
+    };
+    let accounts = own.accounts.iter().filter(|(_, account)| is_news(account)).take(GROUPS_MAX);
+    all.extend(accounts.map(|(group, account)| moves::of_account(group, account)));
+    all
+}
+
+/// What follows for clients from sites that were down and from failovers, `with_losses` unless those were told.
+pub(crate) fn consequences(variant: &Variant, with_losses: bool) -> Option<String> {
+    let own = &variant.figures.sites;
     let has_ended = variant.figures.impact.whole.clients.iter().any(ClientImpact::has_failed);
     let failure = own.mirrors.iter().find_map(|(name, mirror)| {
         Some(format!("Mirror {name} was restarted after an error: {}.", mirror.failure.as_ref()?))
     });
-    let named = if own.losses.is_empty() { with(variant) } else { String::new() };
     // With three sites, a record may be in another one than the group.
     let lost = format::total(own.losses.iter().map(|loss| loss.records.most));
     let lacking =
@@ -190,15 +258,11 @@ pub(crate) fn consequences(variant: &Variant, with_losses: bool) -> Option<Strin
                 one.group
             )
         });
-    let at_home = |one: &Failover| {
-        variant.figures.groups.iter().find(|it| it.group == one.group).and_then(|it| it.skipped)
-    };
     (losses(variant).filter(|_| with_losses && lost == 0).into_iter())
         .chain(own.outages.iter().map(of_outage))
-        .chain(rto)
-        .chain(
-            own.failovers.iter().take(GROUPS_MAX).map(|one| of_group(one, &named, at_home(one).unwrap_or(0))),
-        )
+        .chain(of_moves(variant))
+        // One that takes the check mark away is a finding.
+        .chain(moves::divergence(variant).filter(|_| moves::left_diverged(variant) == 0))
         .chain(lacking.take(GROUPS_MAX))
         .chain(failure.filter(|_| !has_ended))
         .reduce(|all, next| format!("{all} {next}"))

@@ -640,8 +640,8 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "fail-over",
-        meaning: "Producers and consumer groups stop for good, and start in the site `to`. A group reads the mirrored topics from its \
-                  synced offsets. A producer writes to a topic of the same name, which the group also reads.",
+        meaning: "Producers and consumer groups stop where they are, and start in the site `to`, which may be their own. A producer writes to a \
+                  topic of the same name. A group reads that topic and the mirrored ones, from the offsets that it has there.",
         keys: &["target", "to"],
         hardware: Hardware::Legal,
         ends_by_itself: true,

@@ -371,8 +371,8 @@ guarantees! {
     FailoverSkipsNothing {
         name: "failover-skips-nothing",
         title: "A failover skips nothing",
-        definition: "A group that continues in the other site receives every mirrored record that it had not committed.",
-        how_checked: "For every checkpoint, and for the offsets at which a group starts after a failover, each record after the group's offset must have a copy from there on.",
+        definition: "After any number of failovers, a group has processed every acknowledged record that was not lost.",
+        how_checked: "Each acknowledged record is followed through all sites. For every checkpoint, each record after the group's offset must have a copy from there on.",
         jepsen: "",
         needs: Needs::MirroredGroup,
     }
@@ -520,8 +520,10 @@ impl Guarantee {
                     && plan.sites.mirrors.iter().any(|mirror| plan.mirrors_transactions(mirror))
             }
             Needs::MirroredGroup => {
+                let has_moves = |site: &Plan| site.consumers.iter().any(|it| site.is_affected_by_moves(it));
                 plan.sites.own == 0
-                    && plan.sites.mirrors.iter().any(|mirror| plan.groups_of(mirror).next().is_some())
+                    && (plan.sites.mirrors.iter().any(|mirror| plan.groups_of(mirror).next().is_some())
+                        || plan.each_site().any(has_moves))
             }
         }
     }

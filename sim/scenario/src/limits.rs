@@ -68,6 +68,8 @@ pub(crate) const TIMES_MAX: i64 = 1_000_000;
 pub(crate) const WEIGHT_MAX: i64 = 1_000_000;
 /// Most sites.
 pub(crate) const SITES_MAX: usize = 8;
+/// Most actions that make one table fail over.
+pub(crate) const FAIL_OVERS_MAX: usize = 100;
 /// Most entries of `pick`.
 pub(crate) const PICKS_MAX: usize = 100;
 /// Most bits that one corruption flips.
@@ -189,6 +191,7 @@ pub fn all() -> Vec<Limit> {
         Limit::new("Transactions of a database per second", &TRANSACTIONS_PER_SECOND_MAX, &["rate"], RANGE),
         Limit::new("Rows that a transaction of a database changes", &TRANSACTION_ROWS_MAX, &["rows"], RANGE),
         Limit::new("Sites", &SITES_MAX, &[], &[codes::BAD_SITES]),
+        Limit::new("`fail-over` actions that name one table", &FAIL_OVERS_MAX, &[], &[codes::BAD_SITES]),
         Limit::new("Firings of a repeating fault", &TIMES_MAX, &["times"], RANGE),
         Limit::new("Actions that a fault picks from", &PICKS_MAX, &["pick"], RANGE),
         Limit::new("Weight of an action", &WEIGHT_MAX, &["weight"], RANGE),

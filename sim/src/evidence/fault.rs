@@ -90,6 +90,11 @@ impl FaultRecord {
         }
     }
 
+    /// Whether it had begun and not yet ended at a time.
+    pub(crate) fn is_active(&self, at: Instant) -> bool {
+        self.began.is_some_and(|began| began <= at) && self.ended.is_none_or(|ended| at <= ended)
+    }
+
     /// The fault of the plan, and what it did.
     #[must_use]
     pub fn planned<'p>(&self, plan: &'p Plan) -> Option<(&'p FaultPlan, &'p Injection)> {

@@ -61,6 +61,22 @@ impl RunOutcome {
         std::iter::once(self).chain(&self.sites)
     }
 
+    /// When this site first acknowledged a record that the producers of a table sent from `since` on, unless it was lost by then.
+    pub(crate) fn first_write(&self, table: &str, since: Instant) -> Option<Instant> {
+        let own = self.history.load_sends().filter(|(info, _)| info.table.as_deref() == Some(table));
+        let later = own.filter(|(_, send)| since <= send.invoked);
+        let first = later.filter_map(|(_, send)| send.acknowledged().and(send.completed)).min();
+        first.filter(|at| self.history.across.lost.as_ref().is_none_or(|(lost, _)| at <= lost))
+    }
+
+    /// The times that a fault has taken a site down, each with its start.
+    pub(crate) fn outages(&self, plan: &Plan, site: &str) -> Vec<(&FaultRecord, Instant)> {
+        let is_of_site = |fault: &&FaultRecord| {
+            fault.planned(plan).is_some_and(|(_, injection)| injection.site_taken_down() == Some(site))
+        };
+        self.faults.iter().filter(is_of_site).filter_map(|fault| Some((fault, fault.began?))).collect()
+    }
+
     /// When a phase began.
     #[must_use]
     pub fn began(&self, phase: Phase) -> Option<Instant> {

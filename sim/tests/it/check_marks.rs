@@ -81,7 +81,7 @@ impl Seen {
                 readable.entry(partition).or_insert_with(|| readable_in(run, partition)).passed(offset);
             self.waits.extend(since.map(|since| (since, at)));
         }
-        if history.across.failed_over.contains_key(&table.name) {
+        if history.across.has_moved(&table.name) {
             return;
         }
         let is_aborted = |record: &tribunal_sim::evidence::history::RecordId| {
@@ -144,7 +144,7 @@ impl Seen {
         {
             self.note(!pair.absent.is_empty(), "records that were not mirrored");
             let acknowledged = history.across.acknowledged.get(partition).into_iter().flatten();
-            self.waits.extend(acknowledged.filter_map(|(offset, at)| Some((*at, pair.safe_at(*offset)?))));
+            self.waits.extend(acknowledged.filter_map(|one| Some((one.at, pair.safe_at(one.offset)?))));
         }
     }
 

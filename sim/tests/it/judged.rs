@@ -4,6 +4,7 @@ mod after_the_load;
 mod bounds;
 mod causes;
 mod cleaned_logs;
+mod fail_back;
 mod fleet;
 mod headlines;
 mod librdkafka;

@@ -46,6 +46,8 @@ pub struct Copy {
     pub of: Option<Offset>,
     /// Whether it equals the original.
     pub is_whole: bool,
+    /// Whether the same record has an earlier copy. A source that lost records gives their offsets to others.
+    pub is_repeat: bool,
     /// When consumers could first read it.
     pub since: Option<Instant>,
 }
@@ -77,6 +79,8 @@ pub struct Pair {
     places: BTreeMap<Offset, (Offset, Option<Instant>)>,
     /// The records without a copy that compaction has removed from the source.
     superseded: BTreeSet<Offset>,
+    /// The records with a copy that the source has lost. Its offsets no longer say whether a group has read them.
+    lost: BTreeSet<Offset>,
 }
 
 impl Pair {
@@ -105,6 +109,11 @@ impl Pair {
             highest = highest.max(Some(of));
             pair.places.entry(of).or_insert((copy.offset, copy.since)).0 = copy.offset;
         }
+        let is_lost = |offset: &Offset| match source.records.get(offset) {
+            Some(now) => reads.get(offset).is_some_and(|all| all.iter().all(|read| read.content != *now)),
+            None => !source.may_have_removed(*offset),
+        };
+        pair.lost = pair.places.keys().copied().filter(is_lost).collect();
         for offset in due {
             let (original, read) = (source.records.get(offset), reads.get(offset));
             let is_read = read.is_some_and(|all| {
@@ -143,6 +152,12 @@ impl Pair {
         }
     }
 
+    /// The offset in the source of a record of the target.
+    #[must_use]
+    pub fn original(&self, copy: Offset) -> Option<Offset> {
+        self.copies[self.copies.binary_search_by_key(&copy, |one| one.offset).ok()?].of
+    }
+
     /// How many records of the source have a copy.
     #[must_use]
     pub fn copied(&self) -> u64 {
@@ -151,14 +166,16 @@ impl Pair {
 
     /// The mirrored records from `needed` on that a reader misses if it starts at `start` in the target.
     pub fn skipped(&self, needed: Offset, start: Offset) -> impl Iterator<Item = Offset> {
-        self.places.range(needed..).filter(move |(_, (last, _))| *last < start).map(|(offset, _)| *offset)
+        let before = self.places.range(needed..).filter(move |(_, (last, _))| *last < start);
+        before.map(|(offset, _)| *offset).filter(|offset| !self.lost.contains(offset))
     }
 
     /// For many questions: the first such record, if there is one.
     pub fn first_skipped(&self) -> impl Fn(Offset, Offset) -> Option<Offset> + use<> {
         // Of all records from an offset on, the one whose last copy comes first.
         let mut earliest: BTreeMap<Offset, (Offset, Offset)> = BTreeMap::new();
-        for (offset, (last, _)) in self.places.iter().rev() {
+        for (offset, (last, _)) in self.places.iter().rev().filter(|(offset, _)| !self.lost.contains(offset))
+        {
             if earliest.first_key_value().is_none_or(|(_, (known, _))| last < known) {
                 earliest.insert(*offset, (*last, *offset));
             }
@@ -196,6 +213,7 @@ fn copies(own: &Partition, reads: &BTreeMap<Offset, Vec<&Read>>, target: &Log) -
     let removed = own.acknowledged.keys().filter(|offset| target.may_have_removed(**offset));
     let offsets: BTreeSet<Offset> = target.records.keys().chain(removed).copied().collect();
     let (since, mut previous) = (target.readable_since(), None::<Offset>);
+    let mut seen: BTreeMap<Offset, Option<u64>> = BTreeMap::new();
     let copy = |offset: Offset| {
         let content = target.records.get(&offset);
         let equals = |of: &Offset| {
@@ -218,7 +236,11 @@ fn copies(own: &Partition, reads: &BTreeMap<Offset, Vec<&Read>>, target: &Log) -
         let acknowledged = own.acknowledged.get(&offset).copied();
         let of = acknowledged.filter(equals).or_else(by_content).or(acknowledged);
         previous = of.or(previous);
-        Copy { offset, of, is_whole: of.as_ref().is_some_and(equals), since: since(offset) }
+        let digest = content.map(|content| content.digest);
+        let earlier = of.and_then(|of| seen.insert(of, digest));
+        let is_repeat =
+            earlier.is_some_and(|earlier| earlier.zip(digest).is_none_or(|(one, other)| one == other));
+        Copy { offset, of, is_whole: of.as_ref().is_some_and(equals), is_repeat, since: since(offset) }
     };
     offsets.into_iter().map(copy).collect()
 }

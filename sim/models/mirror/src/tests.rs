@@ -88,6 +88,13 @@ fn a_copy_with_another_timestamp_is_whole_only_if_brokers_set_it() {
 }
 
 #[test]
+fn no_start_skips_a_record_that_the_source_has_lost() {
+    let found = pair_with(&[&[0, 1, 2, 3]], &[0, 1, 2, 3], |source, _| *source = log(&[0, 9]));
+    assert_eq!(found.skipped(Offset(0), Offset(4)).collect::<Vec<_>>(), [Offset(0)]);
+    assert_eq!(found.first_skipped()(Offset(1), Offset(4)), None);
+}
+
+#[test]
 fn a_start_within_an_unfinished_replay_skips_what_only_the_first_life_copied() {
     let found = pair(&[0, 1, 2, 3, 4, 1, 2]);
     assert_eq!(found.skipped(Offset(2), Offset(6)).collect::<Vec<_>>(), [Offset(3), Offset(4)]);

@@ -49,7 +49,10 @@ pub use metrics::{MetricSeries, Metrics};
 pub use operation::{Extrapolation, Obstacle, ObstacleKind, Operation, OperationEnd};
 pub use playback::{MemberAtStep, Playback, PlaybackStep, RecordAtStep, ReplicaAtStep, StepTable};
 use serde::{Deserialize, Serialize};
-pub use sites::{ExposurePoint, ExposureTrack, Failover, MirrorFigures, SiteFigures, SiteLoss, Tally};
+pub use sites::{
+    Divergence, ExposurePoint, ExposureTrack, Failover, GroupAccount, MirrorFigures, SiteFigures, SiteLoss,
+    SiteMove, Tally,
+};
 pub use stream::StreamFigures;
 pub use variant::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LongestOutage,

@@ -9,7 +9,7 @@ use crate::artifact::{
 use crate::sends::{failed_of, failed_share, failures};
 use crate::variant::{FIRST_QUESTION, is_of_progress, with};
 use crate::violations::{elsewhere, explanation, happened, leading};
-use crate::{Cause, backlog, format, sites};
+use crate::{Cause, backlog, format, moves, sites};
 
 /// The kinds of findings, the gravest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,6 +83,7 @@ impl<'a> Scope<'_, 'a> {
             self.lost_with_a_site(),
             self.violated(Rank::Lost, Outcome::Allowed, &|it| !of_progress(it) && !sites::explains(it)),
             self.dropped(),
+            self.diverged(),
             failed,
             stuck,
             no_progress,
@@ -95,6 +96,7 @@ impl<'a> Scope<'_, 'a> {
                 .or_else(|| self.failed_sends())
                 .or_else(|| self.failed_transactions(false)),
             self.blocked().or_else(|| self.unsent()),
+            self.moved_into_an_outage(),
             self.outage(),
             self.obstacle(ObstacleKind::Undecided, Rank::Undecided, Word::Undecided),
             self.untested().or_else(|| self.undecided().or_else(|| self.waiting()).filter(|_| !has_ended)),
@@ -149,6 +151,19 @@ impl<'a> Scope<'_, 'a> {
             }
             None => self.violated(Rank::Lost, Outcome::Allowed, &sites::explains),
         }
+    }
+
+    /// A site to which clients have failed back lacks acknowledged records that another one has.
+    fn diverged(self) -> Option<Finding<'a>> {
+        let all = self.variants.iter().rev().filter(|variant| moves::left_diverged(variant) > 0);
+        let variant = all.max_by_key(|variant| moves::left_diverged(variant))?;
+        Some(Finding::new(Rank::Lost, Word::Allowed, Some(variant), &moves::divergence(variant)?))
+    }
+
+    fn moved_into_an_outage(self) -> Option<Finding<'a>> {
+        self.variants.iter().find_map(|variant| {
+            Some(Finding::new(Rank::Outage, Word::Unavailable, Some(variant), &moves::waited(variant)?))
+        })
     }
 
     /// Records that a client leaves out violate no guarantee of a stream, but they are missing from its results.

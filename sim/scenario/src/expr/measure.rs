@@ -92,6 +92,14 @@ pub enum Quantity {
     Rpo(String),
     /// The age of the oldest of them at that moment.
     RpoTime(String),
+    /// The records that groups processed again in the site to which a `fail-over` moved them.
+    RepeatedAfter(String),
+    /// The acknowledged records that a group never processed, in any site.
+    Unprocessed(String),
+    /// Those that it processed after a later one.
+    Reordered(String),
+    /// The acknowledged records of a topic that one site has and another lacks after failovers.
+    Diverged(String),
     /// How many watchdogs report something.
     Slow,
     /// From the start of a fault to its end.
@@ -358,15 +366,40 @@ pub(super) const TABLE: &[Row] = &[
         Fault,
         Count,
         false,
-        "number of acknowledged records that no other site got from the site that the fault took down"
+        "number of acknowledged records that no other site got from the site that the fault took down, or that the new site lacked at a `fail-over`"
+    ),
+    row!("rpo-time", RpoTime, Fault, Duration, false, "age of the oldest of those records at that moment"),
+    row!(
+        "repeated-after",
+        RepeatedAfter,
+        Fault,
+        Count,
+        false,
+        "the part of `repeated` that is in the site to which a `fail-over` moved groups"
     ),
     row!(
-        "rpo-time",
-        RpoTime,
-        Fault,
-        Duration,
+        "unprocessed",
+        Unprocessed,
+        Group,
+        Count,
         false,
-        "age of the oldest of those records when the site went down"
+        "with failovers: acknowledged records that it never processed"
+    ),
+    row!(
+        "reordered",
+        Reordered,
+        Group,
+        Count,
+        false,
+        "with failovers: records that it processed after later ones"
+    ),
+    row!(
+        "diverged",
+        Diverged,
+        Topic,
+        Count,
+        false,
+        "with failovers: records that one site has and another lacks at the end"
     ),
     row!(
         "rto",

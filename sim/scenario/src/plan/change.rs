@@ -79,7 +79,8 @@ impl Plan {
         plan.cluster.config.given.clear();
         plan.topics.iter_mut().for_each(|topic| topic.properties.clear());
         plan.producers.iter_mut().for_each(|table| table.properties.clear());
-        for table in &mut plan.consumers {
+        let moved = plan.sites.fail_overs.iter_mut().filter_map(|table| table.group.as_mut());
+        for table in plan.consumers.iter_mut().chain(moved) {
             table.properties.clear();
             table.output.iter_mut().for_each(|output| output.properties.clear());
         }
@@ -146,7 +147,8 @@ impl Plan {
                 self.change_streams(|config| config.guarantee = ProcessingGuarantee::ExactlyOnce);
             }
             Change::Consumer(name, value) => {
-                for table in &mut self.consumers {
+                let moved = self.sites.fail_overs.iter_mut().filter_map(|table| table.group.as_mut());
+                for table in self.consumers.iter_mut().chain(moved) {
                     set_for_client(Scope::Consumer, &mut table.properties, name, value);
                     table.config = ConsumerConfig::from_properties(&table.properties).ok()?;
                 }

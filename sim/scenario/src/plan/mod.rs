@@ -12,6 +12,7 @@ mod content;
 mod data;
 mod fault;
 mod library;
+mod lineage;
 mod load;
 mod network;
 mod pace;
@@ -36,6 +37,8 @@ pub(crate) use content::mean_value_bytes;
 pub use content::{HEADER_HEAD_BYTES, TOMBSTONE_HEADER, VALUE_MAGIC, id_in_value, text_of_value};
 pub use fault::{FaultPlan, Injection, Moment, Trigger, late_brokers};
 pub use library::{Kafka, Library};
+pub use lineage::Lineage;
+pub(crate) use lineage::{copy_in, writing_sites};
 pub use load::{
     Commit, ConsumerPlan, Disorder, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
     config_of_writer, member_host,

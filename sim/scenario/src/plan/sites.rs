@@ -27,7 +27,7 @@ pub struct Sites {
     pub wans: Vec<Wan>,
     /// The mirrors of all sites.
     pub mirrors: Vec<MirrorPlan>,
-    /// The clients of all sites that a fault moves.
+    /// Each table of any site that a fault moves, once for each site that it can move to.
     pub fail_overs: Vec<FailOver>,
     /// The topics of this site that mirrors write.
     pub mirrored: Vec<TopicName>,
@@ -71,15 +71,17 @@ pub struct MirrorPlan {
     pub topics: Vec<TopicName>,
 }
 
-/// A table whose clients a fault moves to another site.
+/// A table whose clients a fault moves to a site.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FailOver {
     /// Its name.
     pub table: String,
     /// Its own site.
     pub from: usize,
-    /// The other one.
+    /// The one that it moves to. That is its own site if it fails back.
     pub to: usize,
+    /// The topics that it writes or reads in its own site.
+    pub topics: Vec<TopicName>,
     /// Of a group: its table as it runs there. A producer's table is in that site's plan.
     pub group: Option<ConsumerPlan>,
     /// The hosts of its clients there.
@@ -111,12 +113,24 @@ impl Sites {
         self.mirrors.iter().filter(|mirror| mirror.site == self.own)
     }
 
-    /// The tables that can fail over to this site.
+    /// The tables of other sites that can fail over to this one.
     pub fn arrivals(&self) -> impl Iterator<Item = &FailOver> {
-        self.fail_overs.iter().filter(|table| table.to == self.own)
+        self.fail_overs.iter().filter(|table| table.to == self.own && table.from != self.own)
     }
 
-    /// The hosts of the groups among them. Producers that fail over are clients of both sites.
+    /// Whether a table is among them.
+    #[must_use]
+    pub fn is_guest(&self, table: &str) -> bool {
+        self.arrivals().any(|guest| guest.table == table)
+    }
+
+    /// The table of a group as it runs after it has moved to a site, if it can.
+    #[must_use]
+    pub fn group_in(&self, table: &str, site: usize) -> Option<&ConsumerPlan> {
+        self.fail_overs.iter().find(|moved| moved.table == table && moved.to == site)?.group.as_ref()
+    }
+
+    /// The hosts of the groups that are guests. Producers that fail over are clients of both sites.
     pub fn guest_hosts(&self) -> impl Iterator<Item = String> {
         self.arrivals().filter(|table| table.group.is_some()).flat_map(|table| table.hosts.clone())
     }
@@ -139,6 +153,17 @@ impl Plan {
         consumers.filter(|table| {
             table.group.is_some() && table.topics.iter().any(|topic| mirror.topics.contains(topic))
         })
+    }
+
+    /// Whether a group of this site fails over, or a producer of its topics does.
+    #[must_use]
+    pub fn is_affected_by_moves(&self, table: &ConsumerPlan) -> bool {
+        let mut own = self.sites.fail_overs.iter().filter(|moved| moved.from == self.sites.own);
+        table.group.is_some()
+            && own.any(|moved| match moved.group {
+                Some(_) => moved.table == table.name,
+                None => moved.topics.iter().any(|topic| table.topics.contains(topic)),
+            })
     }
 
     /// Whether a mirror copies a topic that is written in transactions. Only the plan of the first site knows that.
@@ -175,6 +200,12 @@ impl Injection {
             Action::Elsewhere { injection, .. } => injection,
             _ => self,
         }
+    }
+
+    /// Whether it is a `fail-over`, in any site.
+    #[must_use]
+    pub fn moves_clients(&self) -> bool {
+        matches!(self.as_written().action, Action::FailOver { .. })
     }
 
     /// The site that it takes down as a whole, if it does.

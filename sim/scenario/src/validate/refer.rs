@@ -380,7 +380,7 @@ fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
     };
     let only_hits_readers = |injection: &Injection| {
         let mut targets = injection.targets.0.iter().map(Target::base);
-        !injection.targets.0.is_empty() && targets.all(only_reads)
+        !injection.moves_clients() && !injection.targets.0.is_empty() && targets.all(only_reads)
     };
     if plan.faults.iter().any(|one| one.name == fault && one.injections.iter().all(only_hits_readers)) {
         let message = format!("`{fault}` only affects consumers, and `rto` measures writes");
@@ -394,7 +394,8 @@ fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
 
 fn rpo_without_site(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
     if plan.faults.iter().any(|one| {
-        one.name == fault && one.injections.iter().all(|injection| injection.site_taken_down().is_none())
+        one.name == fault
+            && one.injections.iter().all(|it| it.site_taken_down().is_none() && !it.moves_clients())
     }) {
         let problem =
             TextProblem::new(codes::BAD_SITES, place(node, fault), format!("`{fault}` takes no site down"));
@@ -402,7 +403,38 @@ fn rpo_without_site(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) 
             node,
             problem
                 .label("has no RPO")
-                .help("name a `crash` or `power-loss` of `site NAME`; for other faults, use `lost(FAULT)`"),
+                .help("name a `fail-over`, or a `crash` or `power-loss` of `site NAME`; for other faults, use `lost(FAULT)`"),
+        );
+    }
+}
+
+/// Notes a measure of failovers whose subject no `fail-over` concerns.
+fn without_failover(sink: &mut Sink<'_>, node: &Node, variant: &Plan, quantity: &Quantity) {
+    let (name, is_concerned) = match quantity {
+        Quantity::RepeatedAfter(name) => {
+            let own = variant.faults.iter().filter(|fault| fault.name == *name);
+            (name, own.flat_map(|fault| &fault.injections).any(Injection::moves_clients))
+        }
+        Quantity::Unprocessed(name) | Quantity::Reordered(name) => {
+            let has = |site: &Plan| {
+                site.consumers.iter().any(|it| it.name == *name && site.is_affected_by_moves(it))
+            };
+            (name, variant.each_site().any(has))
+        }
+        Quantity::Diverged(name) => {
+            let mut topics = variant.sites.fail_overs.iter().flat_map(|table| &table.topics);
+            (name, topics.any(|topic| topic.as_str() == name))
+        }
+        _ => return,
+    };
+    if !is_concerned {
+        let message = format!("no `fail-over` concerns `{name}`");
+        let help = "this measure needs one; limit the expectation with `on` if only some variants have it";
+        sink.text(
+            node,
+            TextProblem::new(codes::BAD_SITES, place(node, name), message)
+                .label("has no failover")
+                .help(help),
         );
     }
 }
@@ -457,6 +489,7 @@ pub(super) fn expectations(
                     check(sink, FAULTS, fault);
                     rpo_without_site(sink, node, plan, fault);
                 }
+                without_failover(sink, node, variant, inner);
                 if let Quantity::LostBy(fault) | Quantity::Duration(fault) | Quantity::Moved(fault) = inner {
                     check(sink, FAULTS, fault);
                 }

@@ -23,7 +23,7 @@ pub(crate) fn lost_with_site(site: &str) -> AllowedBy {
 }
 
 /// Permitted harm to one of these logs of a site.
-fn harm_in(run: &FinishedRun<'_>, logs: &[TopicPartition]) -> Option<AllowedBy> {
+pub(super) fn harm_in(run: &FinishedRun<'_>, logs: &[TopicPartition]) -> Option<AllowedBy> {
     let subject = logs.iter().fold(Subject::new(Reach::Clients, run.end).read_at_the_end(), Subject::within);
     let AllowedBy { causes, sentence } = run.follows(&subject)?.allowed_by;
     Some(AllowedBy::all(causes, format!("This follows from a loss in {}. {sentence}", run.plan.sites.name())))
@@ -189,7 +189,7 @@ pub(super) fn of_start(
 
 /// No offset is synced for the topic that producers write after their failover.
 pub(super) fn of_new_topic(table: &ConsumerPlan) -> Option<AllowedBy> {
-    let why = "The group has no offset for the topic that producers write in the other site, and skips what they wrote before it began.";
+    let why = "The group has no offset for the topic that producers write in that site, and skips what they wrote before it began.";
     (table.config.auto_offset_reset == OffsetReset::Latest)
         .then(|| AllowedBy::new(Cause::setting("auto.offset.reset", table.offset_reset()), why))
 }

@@ -5,6 +5,7 @@ mod aborted;
 mod allowance;
 mod copies;
 mod failover;
+mod moves;
 pub(crate) mod reached;
 
 use std::collections::BTreeMap;
@@ -31,7 +32,14 @@ struct Mirror<'a, 'r> {
     pairs: &'a BTreeMap<TopicPartition, Pair>,
 }
 
-impl Mirror<'_, '_> {
+impl<'a, 'r> Mirror<'a, 'r> {
+    /// `None` if it did not run, or its logs could not be read.
+    fn of(scenario: &'a Plan, plan: &'a MirrorPlan, sites: &'a [FinishedRun<'r>]) -> Option<Mirror<'a, 'r>> {
+        let (source, target) = (&sites[plan.from], &sites[plan.to]);
+        let history = source.history.across.mirrors.get(&plan.name)?;
+        Some(Mirror { scenario, plan, source, target, history, pairs: history.pairs.as_ref()? })
+    }
+
     fn remote(&self, partition: &TopicPartition) -> TopicPartition {
         self.plan.flow.policy.remote_partition(&self.plan.flow.source, partition)
     }
@@ -75,12 +83,15 @@ const CHECKS: [(Guarantee, &str, Check); 6] = [
 #[must_use]
 pub fn findings(scenario: &Plan, sites: &[FinishedRun<'_>]) -> Vec<Finding> {
     let finding = |(guarantee, unit, check): (Guarantee, &'static str, Check)| {
-        let mut all = Found::default();
+        let mut all = match guarantee {
+            Guarantee::FailoverSkipsNothing => moves::unprocessed(scenario, sites),
+            _ => Found::default(),
+        };
+        all.checked = all.checked.max(all.violations.len() as u64);
         for plan in &scenario.sites.mirrors {
-            let (source, target) = (&sites[plan.from], &sites[plan.to]);
-            let Some(history) = source.history.across.mirrors.get(&plan.name) else { continue };
-            let found = match &history.pairs {
-                Some(pairs) => check(&Mirror { scenario, plan, source, target, history, pairs }),
+            let found = match Mirror::of(scenario, plan, sites) {
+                Some(mirror) => check(&mirror),
+                None if !sites[plan.from].history.across.mirrors.contains_key(&plan.name) => continue,
                 None => Found {
                     undecided: Some(format!(
                         "the topics of mirror {} could not be read at the end",

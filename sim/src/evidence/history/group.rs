@@ -4,6 +4,8 @@
 //! A [`MemberLife`] is one boot of one member's process. What a member believes it owns lies between two of its own
 //! callbacks; whether the coordinator agrees is for checkers to say. Nothing here is judged.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicPartition;
@@ -31,6 +33,8 @@ pub struct MemberLife {
     pub ownerships: Vec<Ownership>,
     /// What it was given, in order.
     pub deliveries: Vec<Delivery>,
+    /// What the values of deliveries name whose sends this history lacks, such as those of other sites, by the index of the delivery.
+    pub unrecognised: BTreeMap<usize, RecordId>,
     /// What it committed, one entry a partition, in the order they were sent.
     pub commits: Vec<Commit>,
     /// Positions that `auto.offset.reset` or a truncated log set anew.
@@ -130,6 +134,7 @@ impl MemberLife {
             partitions,
             ownerships: Vec::new(),
             deliveries: Vec::new(),
+            unrecognised: BTreeMap::new(),
             commits: Vec::new(),
             resets: Vec::new(),
             refused: None,

@@ -9,6 +9,7 @@ mod content;
 mod failure;
 mod group;
 mod mirror;
+mod moves;
 mod progress;
 mod stream;
 mod transaction;
@@ -22,7 +23,8 @@ use bytes::Bytes;
 pub use connector::ConnectorHistory;
 pub use failure::SendFailure;
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
-pub use mirror::{AcrossSites, MirrorHistory, Start};
+pub use mirror::{AcrossSites, MirrorHistory, Written};
+pub use moves::{Account, Diverged, Handling, Miss, Missed, Move, Processed, Start, Stay};
 pub use progress::Progress;
 pub use stream::StreamHistory;
 pub use transaction::{CommittedRead, Transaction, TransactionEnd};
@@ -342,6 +344,9 @@ impl History {
     /// Which record a client was given: the whole record is compared with what was sent, and one that differs is none of
     /// ours.
     pub fn recognise(&mut self, record: &ConsumedRecord) -> Option<RecordId> {
+        if self.across.mirrored.contains(&record.partition.topic) {
+            return None;
+        }
         let id = RecordId::of_record(record.value.as_deref(), &record.headers)?;
         let Some(what) = self.difference(self.send(id)?, record) else {
             return Some(id);

@@ -97,7 +97,14 @@ impl Doubts<'_> {
 
     /// The values that a term may have, and why it is in doubt, if it is.
     fn range(&self, term: &Term, window: Option<&Window>) -> (Option<RangeInclusive<Value>>, Option<String>) {
-        if matches!(term, Term::Quantity(Quantity::Rpo(_) | Quantity::RpoTime(_)))
+        if let Term::Quantity(
+            Quantity::Rpo(_)
+            | Quantity::RpoTime(_)
+            | Quantity::RepeatedAfter(_)
+            | Quantity::Unprocessed(_)
+            | Quantity::Reordered(_)
+            | Quantity::Diverged(_),
+        ) = term
             && self.facts.measured.across.is_incomplete
         {
             return (None, Some("the topics of a mirror could not be read at the end".to_owned()));

@@ -39,10 +39,8 @@ impl RunFacts<'_> {
                 Value::sum(values.chain(with_sites.map(|(.., records)| Value::Count(*records))))
             }
             (_, Quantity::SnapshotsLoaded | Quantity::CrossRackBytes, _) => Value::sum(values),
-            (_, Quantity::Repeated(table), _) => {
-                let elsewhere =
-                    across.figures.failovers.iter().filter(|one| one.group == *table && one.is_real);
-                Value::sum(values.chain(elsewhere.map(|one| Value::Count(one.repeated.total))))
+            (_, Quantity::Repeated(table), _) if across.repeated.contains_key(table) => {
+                across.repeated.get(table).copied().map(Value::Count)
             }
             (Quantity::Max(_), Quantity::Unmirrored(topic), _) => {
                 Some(Value::Count(across.unmirrored.get(topic)?.1))
@@ -210,6 +208,10 @@ impl Facts for RunFacts<'_> {
             Quantity::Unstored(name) => Some(Value::Count(self.capture(name)?.unstored())),
             Quantity::WalHeld(name) => Some(Value::Count(self.capture(name)?.wal_held)),
             Quantity::Unmirrored(topic) => Some(Value::Count(self.measured.across.unmirrored.get(topic)?.0)),
+            Quantity::RepeatedAfter(_)
+            | Quantity::Unprocessed(_)
+            | Quantity::Reordered(_)
+            | Quantity::Diverged(_) => self.measured.across.count(quantity).map(Value::Count),
             Quantity::Rpo(fault) => Some(Value::Count(self.measured.across.rpo.get(fault)?.0)),
             Quantity::RpoTime(fault) => Some(Value::Duration(self.measured.across.rpo.get(fault)?.1)),
             Quantity::Rto(fault) => self.measured.rto(fault).map(Value::Duration),

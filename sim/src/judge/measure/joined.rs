@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
+use tribunal_scenario::plan::ProducerPlan;
 
-use super::sites::{first_write, outages};
+use super::moves::site_at;
 use super::{Measured, Outage, Span, measure_site, sites};
-use crate::evidence::fault::FaultRecord;
+use crate::evidence::history::Handling;
 use crate::run::RunOutcome;
 
 /// Adds figures by name.
@@ -42,13 +43,33 @@ pub(super) fn of_sites(plan: &Plan, run: &RunOutcome) -> Measured {
         all.lost_window = all.lost_window.max(across.rpo.get(fault).map(|(_, age)| *age));
     }
     for (site, own) in plan.each_site().zip(run.each_site()) {
-        for (fault, start) in outages(site, site.sites.name(), own) {
-            all.add_outage(site, own, run, (fault, start));
+        // Nobody waits in a site that is down, because its producers are down too.
+        for (fault, start) in own.outages(site, site.sites.name()) {
+            let is_here = |table: &&ProducerPlan| {
+                site_at(run, &table.name, start)
+                    .map_or(!site.sites.is_guest(&table.name), |at| at == site.sites.own)
+            };
+            for table in site.producers.iter().filter(is_here) {
+                all.add_outage(table, run, (fault.label(), start));
+            }
+        }
+        for moved in own.history.across.moves.iter().filter(|moved| moved.is_down) {
+            let outages = own.outages(site, &plan.sites.names[moved.to]);
+            let fault = outages.iter().find(|(fault, _)| fault.is_active(moved.at));
+            if let Some((table, (fault, _))) =
+                site.producers.iter().find(|it| it.name == moved.table).zip(fault)
+            {
+                all.add_outage(table, run, (fault.label(), moved.at));
+            }
         }
     }
-    for table in groups_that_moved(run) {
-        // What it left unread in its own site, it reads in the other one, or it is lost with the site.
-        if let Some(group) = all.groups.get_mut(table) {
+    for own in run.each_site().map(|site| &site.history.across) {
+        // What it left unread in its own site, it reads in another one, or it is lost with the site.
+        for (table, group) in all.groups.iter_mut().filter(|(table, _)| own.has_moved(table)) {
+            if let Some(account) = own.accounts.get(table).filter(|account| account.stays.len() > 2) {
+                // What it repeats after a move is a figure of that move.
+                group.repeated = account.stays[0].count(Handling::Again);
+            }
             (group.backlog, group.lag_at_end, group.unread_at_end) = (None, None, None);
             (group.fell_behind, group.too_slow_for, group.overload, group.without_members) =
                 (None, None, None, None);
@@ -57,51 +78,29 @@ pub(super) fn of_sites(plan: &Plan, run: &RunOutcome) -> Measured {
     Measured { across, sites: each, ..all }
 }
 
-fn groups_that_moved(run: &RunOutcome) -> impl Iterator<Item = &String> {
-    run.each_site().flat_map(|site| site.history.across.failed_over.keys())
-}
-
 impl Measured {
-    /// Nobody waits in a site that is down, because its producers are down too. Their outage lasts until they write in some site.
-    fn add_outage(
-        &mut self,
-        plan: &Plan,
-        site: &RunOutcome,
-        run: &RunOutcome,
-        (fault, start): (&FaultRecord, Instant),
-    ) {
-        let label = fault.label();
-        for producer in &plan.producers {
-            let moved = plan.sites.fail_overs.iter().find(|moved| moved.table == producer.name);
-            if moved.is_some_and(|moved| moved.to == plan.sites.own) {
-                continue;
-            }
-            let sites = moved.and_then(|moved| run.each_site().nth(moved.to)).into_iter().chain([site]);
-            let resumed = sites.filter_map(|site| first_write(site, &producer.name, start)).min();
-            let span = Span { start, end: resumed.unwrap_or(self.load.end).min(self.load.end).max(start) };
-            if self.longest_outage().is_none_or(|(_, known)| known.length() < span.length()) {
-                self.outage_setting = None;
-            }
-            let partitions = self
-                .partitions
-                .iter_mut()
-                .filter(|(name, _)| name.topic == producer.topic)
-                .map(|(_, own)| own);
-            let hosts = producer.hosts();
-            let clients =
-                self.clients.iter_mut().filter(|(name, _)| hosts.contains(name)).map(|(_, own)| own);
-            for own in partitions.chain(clients) {
-                own.longest = own.longest.into_iter().chain([span]).max_by_key(Span::length);
-            }
-            let partitions = self.partitions.keys().filter(|name| name.topic == producer.topic);
-            let fault = Some(label.clone());
-            self.outages.extend(partitions.map(|name| Outage {
-                partition: name.clone(),
-                span,
-                fault: fault.clone(),
-                suspects: Vec::new(),
-            }));
+    /// The outage of a producer whose site is down lasts until it writes in some site.
+    fn add_outage(&mut self, producer: &ProducerPlan, run: &RunOutcome, (label, start): (String, Instant)) {
+        let resumed = run.each_site().filter_map(|site| site.first_write(&producer.name, start)).min();
+        let span = Span { start, end: resumed.unwrap_or(self.load.end).min(self.load.end).max(start) };
+        if self.longest_outage().is_none_or(|(_, known)| known.length() < span.length()) {
+            self.outage_setting = None;
         }
+        let partitions =
+            self.partitions.iter_mut().filter(|(name, _)| name.topic == producer.topic).map(|(_, own)| own);
+        let hosts = producer.hosts();
+        let clients = self.clients.iter_mut().filter(|(name, _)| hosts.contains(name)).map(|(_, own)| own);
+        for own in partitions.chain(clients) {
+            own.longest = own.longest.into_iter().chain([span]).max_by_key(Span::length);
+        }
+        let partitions = self.partitions.keys().filter(|name| name.topic == producer.topic);
+        let fault = Some(label);
+        self.outages.extend(partitions.map(|name| Outage {
+            partition: name.clone(),
+            span,
+            fault: fault.clone(),
+            suspects: Vec::new(),
+        }));
     }
 
     fn add_site(&mut self, site: &Measured) {

@@ -32,6 +32,7 @@ mod late_answers;
 mod latency;
 mod lingering;
 mod loss;
+mod moves;
 mod operation;
 mod outage_setting;
 mod pauses;

@@ -97,9 +97,7 @@ pub(super) fn unsent(
             .any(|fault| fault.began.is_some() && fault.targets.iter().any(|one| clients.contains(one)))
     };
     // One that fails over to this site has nothing to send here before that.
-    let waits = |table: &ProducerPlan| {
-        plan.sites.fail_overs.iter().any(|moved| moved.table == table.name && moved.to == plan.sites.own)
-    };
+    let waits = |table: &ProducerPlan| plan.sites.is_guest(&table.name);
     let in_transactions = plan.producers.iter().filter(|table| {
         table.transaction.is_some()
             && !table.is_unlimited()

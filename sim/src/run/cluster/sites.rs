@@ -12,7 +12,7 @@ use tribunal_scenario::action::{Action, Cut};
 use tribunal_scenario::plan::OnPowerLoss;
 
 use super::machines::{self, Machines};
-use super::{CONTROLLER_PORT, Cluster, Host, NetworkFault, PORT, Recorder, World as _, host_name, models};
+use super::{CONTROLLER_PORT, Cluster, Host, NetworkFault, PORT, Recorder, host_name, models};
 use crate::evidence::view::ClusterEventKind;
 
 /// What a machine of a site is called in the simulation.
@@ -179,17 +179,11 @@ impl Cluster {
         self.lose_power(host, OnPowerLoss::KeepAll);
     }
 
-    /// Starts the clients of a table that fail over to this site.
-    pub(in crate::run) fn take_over(&mut self, table: &str) {
-        let arrivals = self.plan.sites.arrivals().filter(|arrival| arrival.table == table);
-        let mut hosts: Vec<String> = arrivals.flat_map(|arrival| arrival.hosts.clone()).collect();
-        hosts.retain(|host| self.late_clients.contains(host));
-        hosts.into_iter().for_each(|host| self.start(&Host::Client(host)));
-    }
-
-    /// Whether the clients of a table have been started here.
-    pub(in crate::run) fn has_taken_over(&self, hosts: &[String]) -> bool {
-        hosts.iter().any(|host| !self.late_clients.contains(host))
+    /// The next process of a client is that of a table which has failed over to this site.
+    pub(in crate::run) fn expect_after_a_move(&self, host: &Host) {
+        if let Host::Client(name) = host {
+            self.members.note_move(name);
+        }
     }
 }
 

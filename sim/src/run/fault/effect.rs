@@ -116,9 +116,6 @@ pub(super) fn begin(
     if let Some(fault) = cluster.disturb_wan(&injection.action) {
         return (Vec::new(), Undo::Wan(fault));
     }
-    if let Action::FailOver { to } = &injection.action {
-        return (fail_over(injection, to, rng, cluster, holds), Undo::Process(Held::Leaving));
-    }
     let mut hits = match &injection.action {
         Action::Add => newcomers(injection, cluster),
         _ => resolve(&injection.targets, cluster, rng),
@@ -233,27 +230,6 @@ fn reassign(
     throttle.into_iter().for_each(|rate| cluster.expect_throttle(rate));
     let reassigning = workload::reassign(cluster, placement, &brokers, throttle);
     (brokers.into_iter().map(Host::Node).collect(), Undo::Reassignment(reassigning))
-}
-
-/// Stops the clients for good, also those that are down, and starts their tables in the other site.
-fn fail_over(
-    injection: &Injection,
-    to: &str,
-    rng: &mut Rng,
-    cluster: &mut Cluster,
-    holds: &mut Holds,
-) -> Vec<Host> {
-    let hits = resolve(&injection.targets, cluster, rng);
-    for host in &hits {
-        holds.take_down(host);
-        cluster.stop(host);
-    }
-    for target in &injection.targets.0 {
-        if let Target::Producer(table) | Target::Consumer(table) = target {
-            cluster.at(cluster.site_named(to), |other| other.take_over(table));
-        }
-    }
-    hits
 }
 
 /// A rack has clients, too, but those have neither a disk nor a processor.

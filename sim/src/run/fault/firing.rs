@@ -34,6 +34,8 @@ pub(super) struct Firing {
 enum State {
     /// Waits for these machines to stop in good order; they are to stay down for so long, or for good.
     Stopping { hits: Vec<Host>, down_for: Option<Duration> },
+    /// Waits for these clients to stop in the sites that they leave.
+    Moving(Vec<(usize, Host)>),
     /// The operator is at it; these machines are concerned.
     Operating { progress: Progress, hits: Vec<Host> },
     /// Strikes one machine after the other.
@@ -73,6 +75,26 @@ impl Firing {
                 (hits, State::InTurn(turns))
             }
         };
+        Some(Firing { survey, ..Firing::noted((fault, index, number), &hits, state, cluster)? })
+    }
+
+    /// A `fail-over` for which these clients stop; `None` if there are none.
+    pub(super) fn of_move(
+        which: (&FaultPlan, usize, u32),
+        leaving: Vec<(usize, Host)>,
+        cluster: &Cluster,
+    ) -> Option<Firing> {
+        let hits: Vec<Host> = leaving.iter().map(|(_, host)| host.clone()).collect();
+        Firing::noted(which, &hits, State::Moving(leaving), cluster)
+    }
+
+    fn noted(
+        (fault, index, number): (&FaultPlan, usize, u32),
+        hits: &[Host],
+        state: State,
+        cluster: &Cluster,
+    ) -> Option<Firing> {
+        let (now, injection) = (cluster.now(), fault.injections[index].clone());
         let kind =
             if injection.action.between_sites().is_some() { FaultTarget::Wan } else { FaultTarget::Other };
         let targets: Vec<FaultTarget> =
@@ -97,7 +119,7 @@ impl Firing {
         if let State::Active { undo: Undo::Network(_, sides) | Undo::Requests(_, sides), .. } = &state {
             cluster.note_hits(|hits| _ = hits.sides.insert(record.label(), sides.clone()));
         }
-        Some(Firing { injection, state, survey, record, site: cluster.site() })
+        Some(Firing { injection, state, survey: None, record, site: cluster.site() })
     }
 
     /// When to look again at the latest; `poll` for what tells of itself only when it is asked.
@@ -111,13 +133,18 @@ impl Firing {
             State::InTurn(turns) => turns.next_look(),
             State::Rolling(roll) => Some(roll.turns.next_look().map_or(poll, |next| next.min(poll))),
             // The end of a process draws attention by itself.
-            State::Stopping { .. } | State::Done => None,
+            State::Stopping { .. } | State::Moving(_) | State::Done => None,
         }
     }
 
     /// The site that is lost with it.
     pub(super) fn site_lost(&self) -> Option<&str> {
         self.injection.site_lost()
+    }
+
+    /// Whether it keeps this whole site down at present.
+    pub(super) fn keeps_down(&self, site: &str) -> bool {
+        !self.is_done() && self.injection.site_taken_down() == Some(site)
     }
 
     pub(super) fn is_done(&self) -> bool {
@@ -128,6 +155,7 @@ impl Firing {
     pub(super) fn look(&mut self, cluster: &mut Cluster, holds: &mut Holds) -> bool {
         let before = self.record.ended;
         self.maybe_stopped(cluster, holds);
+        self.maybe_moved(cluster);
         self.maybe_operated(cluster, holds);
         if let State::InTurn(turns) = &mut self.state {
             turns.look(cluster, holds);
@@ -156,7 +184,11 @@ impl Firing {
                 turns.end(cluster, holds);
                 self.maybe_all_had_their_turn(cluster);
             }
-            State::Stopping { .. } | State::Operating { .. } | State::Rolling(_) | State::Done => {}
+            State::Stopping { .. }
+            | State::Moving(_)
+            | State::Operating { .. }
+            | State::Rolling(_)
+            | State::Done => {}
         }
     }
 
@@ -240,6 +272,16 @@ impl Firing {
         self.maybe_operated(cluster, holds);
     }
 
+    /// A `fail-over` is over when every client has stopped once. Another one may have started some of them again by then.
+    fn maybe_moved(&mut self, cluster: &Cluster) {
+        let State::Moving(leaving) = &mut self.state else { return };
+        leaving.retain(|(site, host)| World::is_up(cluster.of(*site), host));
+        if leaving.is_empty() {
+            self.state = State::Done;
+            self.over(cluster);
+        }
+    }
+
     /// Goes on when every machine that was asked to stop has stopped.
     fn maybe_stopped(&mut self, cluster: &mut Cluster, holds: &mut Holds) {
         let State::Stopping { hits, down_for } = &mut self.state else { return };
@@ -257,16 +299,20 @@ impl Firing {
 
     /// Ends a stop that is still under way: waits for it, but not for ever.
     pub(super) fn stop_and_end(&mut self, cluster: &mut Cluster, holds: &mut Holds) {
-        let hits = match &self.state {
-            State::Stopping { hits, .. } => hits.clone(),
-            State::InTurn(turns) => turns.stopping(),
+        let here = |hosts: &[Host]| hosts.iter().map(|host| (self.site, host.clone())).collect();
+        let hits: Vec<(usize, Host)> = match &self.state {
+            State::Stopping { hits, .. } => here(hits),
+            State::InTurn(turns) => here(&turns.stopping()),
+            State::Moving(leaving) => leaving.clone(),
             State::Operating { .. } | State::Rolling(_) | State::Active { .. } | State::Done => return,
         };
         let deadline = cluster.now().after(STOP_MAX);
-        cluster.run_while(deadline, |cluster| hits.iter().any(|host| World::is_up(cluster, host)));
-        for host in &hits {
-            if World::is_up(cluster, host) {
-                cluster.crash(host);
+        cluster.run_while(deadline, |cluster| {
+            hits.iter().any(|(site, host)| World::is_up(cluster.of(*site), host))
+        });
+        for (site, host) in &hits {
+            if World::is_up(cluster.of(*site), host) {
+                cluster.at(*site, |cluster| cluster.crash(host));
             }
         }
         self.look(cluster, holds);

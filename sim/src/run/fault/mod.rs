@@ -14,6 +14,7 @@ mod effect;
 mod facts;
 mod firing;
 mod holds;
+mod moves;
 mod roll;
 mod schedule;
 mod target;

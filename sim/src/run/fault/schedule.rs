@@ -10,7 +10,9 @@ use tribunal_scenario::timer::Timer;
 use super::facts::FactsOfSites;
 use super::firing::Firing;
 use super::holds::Holds;
+use super::moves::Moves;
 use crate::evidence::fault::FaultRecord;
+use crate::evidence::history::Move;
 use crate::run::cluster::{Cluster, Host, World as _};
 use crate::run::workload::Load;
 
@@ -26,6 +28,8 @@ pub struct Schedule {
     under_way: Vec<usize>,
     /// Of each site.
     holds: Vec<Holds>,
+    site_names: Vec<String>,
+    moves: Moves,
     load_began: Instant,
     /// How long the cluster has to settle when the load is over.
     settle: Duration,
@@ -59,6 +63,8 @@ impl Schedule {
             firings: Vec::new(),
             under_way: Vec::new(),
             holds: plan.each_site().map(|_| Holds::default()).collect(),
+            site_names: plan.sites.names.clone(),
+            moves: Moves::default(),
             load_began,
             settle: plan.settle_max(),
         }
@@ -109,7 +115,18 @@ impl Schedule {
             }
         }
         self.under_way.retain(|index| !self.firings[*index].is_done());
+        if self.moves.is_waiting() {
+            let down = self.sites_down();
+            self.moves.arrive(|site| down[site], cluster, &mut self.holds);
+        }
         watch(cluster, self.watches());
+    }
+
+    /// Whether each site is down as a whole.
+    fn sites_down(&self) -> Vec<bool> {
+        let is_down =
+            |site: &String| self.under_way.iter().any(|index| self.firings[*index].keeps_down(site));
+        self.site_names.iter().map(is_down).collect()
     }
 
     fn is_due(&mut self, index: usize, cluster: &Cluster, loads: &[Load]) -> bool {
@@ -118,10 +135,19 @@ impl Schedule {
     }
 
     fn fire(&mut self, index: usize, cluster: &mut Cluster) {
+        let down = self.sites_down();
         let Armed { plan, site, timer } = &mut self.faults[index];
         let Some(injection) = timer.draw() else { return };
-        let firing =
-            Firing::begin(plan, injection, timer.fired + 1, &mut timer.rng, cluster, &mut self.holds[*site]);
+        let (number, drawn) = (timer.fired + 1, &plan.injections[injection]);
+        let firing = match &drawn.action {
+            Action::FailOver { to } => {
+                let (to, rng) = (cluster.site_named(to), &mut timer.rng);
+                let leaving =
+                    self.moves.begin((&plan.name, drawn), (to, down[to]), rng, cluster, &mut self.holds);
+                Firing::of_move((plan, injection, number), leaving, cluster)
+            }
+            _ => Firing::begin(plan, injection, number, &mut timer.rng, cluster, &mut self.holds[*site]),
+        };
         // Nobody to hit at this moment: a trigger by state may find somebody later.
         let Some(firing) = firing else { return };
         let moments = timer.has_fired();
@@ -154,6 +180,13 @@ impl Schedule {
         for firing in &mut self.firings {
             cluster.at(firing.site, |cluster| firing.stop_and_end(cluster, &mut self.holds[firing.site]));
         }
+        // A lost site starts again only to be read.
+        let (lost, names) = (self.sites_lost(), &self.site_names);
+        self.moves.arrive(
+            |site| lost.iter().any(|(name, ..)| *name == names[site]),
+            cluster,
+            &mut self.holds,
+        );
         // The operator may need a broker that a later fault was still stopping.
         for firing in &mut self.firings {
             cluster.at(firing.site, |cluster| {
@@ -176,6 +209,11 @@ impl Schedule {
             Some((firing.site_lost()?.to_owned(), firing.record.began?, firing.record.name.clone()))
         };
         self.firings.iter().filter_map(lost).collect()
+    }
+
+    /// Each time that a table failed over, in order, with its own site.
+    pub(in crate::run) fn moves(&self) -> &[(usize, Move)] {
+        &self.moves.all
     }
 
     /// [`Schedule::records`] for the run of one site.

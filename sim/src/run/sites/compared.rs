@@ -10,9 +10,9 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_mirror::Checkpoint;
 use tribunal_mirror_model::{Content, Journal, Log, Pair};
 use tribunal_scenario::Plan;
-use tribunal_scenario::plan::{FailOver, MirrorPlan};
+use tribunal_scenario::plan::MirrorPlan;
 
-use crate::evidence::history::{MemberLife, MirrorHistory, Start};
+use crate::evidence::history::{MirrorHistory, RecordId, Written};
 use crate::run::RunOutcome;
 use crate::run::phases::Run;
 use crate::run::workload::read_logs;
@@ -25,9 +25,18 @@ type Records<T> = BTreeMap<TopicPartition, BTreeMap<Offset, T>>;
 pub(super) struct Logs {
     /// The topics that it has of its own, and those that mirrors copy to it.
     all: Option<Records<Content>>,
-    /// The same with `read_committed`, if a mirror reads the site so.
+    /// The sends that those records name.
+    pub(super) sends: Option<Records<Option<RecordId>>>,
+    /// The same as `all` with `read_committed`, if a mirror reads the site so.
     committed: Option<Records<Content>>,
     checkpoints: Records<Option<Checkpoint>>,
+}
+
+impl Logs {
+    /// The send that the record at an offset names.
+    fn named(&self, partition: &TopicPartition, offset: Offset) -> Option<RecordId> {
+        *self.sends.as_ref()?.get(partition)?.get(&offset)?
+    }
 }
 
 fn read_topics<T: 'static>(
@@ -70,8 +79,23 @@ pub(super) fn read(run: &mut Run<'_>, plan: &Plan) -> Logs {
     };
     let checkpoint =
         |record: &ConsumedRecord| Checkpoint::decode(record.key.as_ref()?, record.value.as_ref()?);
+    let whole = |record: &ConsumedRecord| {
+        (Content::of(record), RecordId::of_record(record.value.as_deref(), &record.headers))
+    };
+    let split = |(name, log): (TopicPartition, BTreeMap<Offset, (Content, Option<RecordId>)>)| {
+        let has_sends = plan.has_sends(site.sites.own, &name.topic);
+        let (all, sends): (BTreeMap<_, _>, BTreeMap<_, _>) = log
+            .into_iter()
+            .map(|(at, (content, id))| ((at, content), (at, id.filter(|_| has_sends))))
+            .unzip();
+        ((name.clone(), all), (name, sends))
+    };
+    let found = read_topics(run, has_data, false, whole);
+    let (all, sends) =
+        found.map(|logs| logs.into_iter().map(split).unzip::<_, _, Records<_>, Records<_>>()).unzip();
     Logs {
-        all: read_topics(run, has_data, false, Content::of),
+        all,
+        sends,
         committed: needs_committed.then(|| read_topics(run, has_data, true, Content::of)).flatten(),
         checkpoints: read_topics(run, has_checkpoints, false, checkpoint).unwrap_or_default(),
     }
@@ -92,17 +116,14 @@ fn log(plan: &Plan, run: &RunOutcome, records: &Records<Content>, partition: &To
 }
 
 /// The records that were written in this site first. Where mirrors read committed records only, the others are left out.
-fn acknowledged(
-    plan: &Plan,
-    run: &RunOutcome,
-    logs: &Logs,
-) -> BTreeMap<TopicPartition, BTreeMap<Offset, Instant>> {
-    let mut all: BTreeMap<TopicPartition, BTreeMap<Offset, Instant>> = BTreeMap::new();
+fn acknowledged(plan: &Plan, run: &RunOutcome, logs: &Logs) -> BTreeMap<TopicPartition, Vec<Written>> {
+    let mut all: BTreeMap<TopicPartition, Vec<Written>> = BTreeMap::new();
     for (_, send) in run.history.load_sends() {
         if let (Some((partition, Some(offset))), Some(at)) = (send.acknowledged(), send.completed) {
-            all.entry(partition.clone()).or_default().insert(offset, at);
+            all.entry(partition.clone()).or_default().push(Written { offset, at, record: Some(send.record) });
         }
     }
+    all.values_mut().for_each(|own| own.sort_unstable());
     let Some(records) = logs.committed.as_ref().or(logs.all.as_ref()) else { return all };
     let is_untold = |topic: &TopicName| {
         let mut writers = plan.writers().filter(|writer| writer.topic == topic).peekable();
@@ -123,13 +144,17 @@ fn acknowledged(
     {
         let (log, own) = (log(plan, run, records, partition), all.entry(partition.clone()).or_default());
         if logs.committed.is_some() && plan.has_transactions() {
-            own.retain(|offset, _| log.records.contains_key(offset));
+            own.retain(|one| log.records.contains_key(&one.offset));
         }
         if is_untold(&partition.topic) {
-            let since = log.readable_since();
-            for offset in log.records.keys().filter(|offset| !probes.contains(&(partition, Some(**offset)))) {
-                since(*offset).into_iter().for_each(|at| _ = own.entry(*offset).or_insert(at));
-            }
+            let (since, told) =
+                (log.readable_since(), own.iter().map(|one| one.offset).collect::<BTreeSet<_>>());
+            let is_new =
+                |offset: &Offset| !told.contains(offset) && !probes.contains(&(partition, Some(*offset)));
+            own.extend(log.records.keys().copied().filter(is_new).filter_map(|offset| {
+                Some(Written { offset, at: since(offset)?, record: logs.named(partition, offset) })
+            }));
+            own.sort_unstable();
         }
     }
     all
@@ -157,14 +182,11 @@ fn pairs(
         );
         let acknowledged = source.history.across.acknowledged.get(partition).into_iter().flatten();
         let due: BTreeSet<Offset> = match &source.history.across.lost {
-            Some((lost, _)) => {
-                acknowledged.filter(|(_, at)| *at <= lost).map(|(offset, _)| *offset).collect()
-            }
+            Some((lost, _)) => acknowledged.filter(|one| one.at <= *lost).map(|one| one.offset).collect(),
             None => acknowledged
-                .map(|(offset, _)| offset)
-                .filter(|offset| **offset < original.start)
-                .chain(original.records.keys())
-                .copied()
+                .map(|one| one.offset)
+                .filter(|offset| *offset < original.start)
+                .chain(original.records.keys().copied())
                 .collect(),
         };
         (partition.clone(), Pair::new(journal, partition, &original, &copy, &due))
@@ -186,40 +208,23 @@ fn original(mirror: &MirrorPlan, remote: &TopicPartition) -> Option<TopicPartiti
     Some(TopicPartition { topic: topic.clone(), partition: remote.partition })
 }
 
-/// Where a group began in each partition of the other site: at its first record or reset, or else at the offset that it has there.
-fn starts(lives: &[MemberLife], target: &RunOutcome) -> BTreeMap<TopicPartition, Start> {
-    let mut seen = Vec::new();
-    for life in lives {
-        let resets = life
-            .resets
-            .iter()
-            .map(|reset| (reset.at, reset.partition, Start { offset: reset.to, is_reset: true }));
-        let deliveries = life
-            .deliveries
-            .iter()
-            .map(|one| (one.at, one.partition, Start { offset: one.offset, is_reset: false }));
-        seen.extend(
-            resets
-                .chain(deliveries)
-                .filter_map(|(at, index, start)| Some((at, life.partition(index)?, start))),
-        );
-    }
-    seen.sort_by_key(|(at, ..)| *at);
-    let group = lives.first().and_then(|life| target.view.groups.get(&life.group));
-    let committed = group
-        .into_iter()
-        .flat_map(|group| &group.committed)
-        .map(|(partition, offset)| (partition, Start { offset: *offset, is_reset: false }));
-    let latest_first =
-        committed.chain(seen.into_iter().rev().map(|(_, partition, start)| (partition, start)));
-    latest_first.map(|(partition, start)| (partition.clone(), start)).collect()
+/// See [`MirrorHistory::arrivals`].
+fn arrivals(
+    pair: &Pair,
+    remote: &TopicPartition,
+    target: &Logs,
+) -> BTreeMap<(Offset, Option<RecordId>), Instant> {
+    let last_first = pair.copies.iter().rev();
+    last_first.filter_map(|copy| Some(((copy.of?, target.named(remote, copy.offset)), copy.since?))).collect()
 }
 
-/// The journal of each mirror, and the members of each group that has failed over.
-type Seen<'a> = (BTreeMap<String, Journal>, Vec<(&'a FailOver, Vec<MemberLife>)>);
-
-/// Writes all that into the history of each source.
-pub(super) fn note(plan: &Plan, sites: &mut [RunOutcome], (mut journals, guests): Seen<'_>, logs: &[Logs]) {
+/// Writes all that into the history of each source, with the journal of each mirror.
+pub(super) fn note(
+    plan: &Plan,
+    sites: &mut [RunOutcome],
+    mut journals: BTreeMap<String, Journal>,
+    logs: &[Logs],
+) {
     for ((site, run), logs) in plan.each_site().zip(sites.iter_mut()).zip(logs) {
         run.history.across.acknowledged = acknowledged(site, run, logs);
     }
@@ -237,27 +242,12 @@ pub(super) fn note(plan: &Plan, sites: &mut [RunOutcome], (mut journals, guests)
                 Some(Checkpoint { partition: original(mirror, &one.partition)?, ..one.clone() })
             })
             .collect();
-        let history =
-            MirrorHistory { pairs: pairs(plan, mirror, &journal, sites, logs), journal, checkpoints };
-        sites[mirror.from].history.across.mirrors.insert(mirror.name.clone(), history);
-    }
-    for (table, lives) in guests {
-        let mirror =
-            plan.sites.mirrors.iter().find(|mirror| (mirror.from, mirror.to) == (table.from, table.to));
-        let (starts, written) =
-            (starts(&lives, &sites[table.to]), &sites[table.to].history.across.acknowledged);
-        let passed = starts.iter().flat_map(|(partition, start)| {
-            let before = written.get(partition).into_iter().flat_map(|all| all.range(..start.offset));
-            before.map(|(offset, _)| (partition.clone(), *offset))
+        let pairs = pairs(plan, mirror, &journal, sites, logs);
+        let arrivals = pairs.iter().flatten().map(|(partition, pair)| {
+            let remote = mirror.flow.policy.remote_partition(&mirror.flow.source, partition);
+            (partition.clone(), arrivals(pair, &remote, &logs[mirror.to]))
         });
-        let passed = passed.collect();
-        let starts = starts
-            .iter()
-            .filter_map(|(partition, start)| Some((original(mirror?, partition)?, *start)))
-            .collect();
-        let across = &mut sites[table.from].history.across;
-        across.passed_elsewhere.insert(table.table.clone(), passed);
-        across.starts.insert(table.table.clone(), starts);
-        across.failed_over.insert(table.table.clone(), lives);
+        let history = MirrorHistory { arrivals: arrivals.collect(), pairs, journal, checkpoints };
+        sites[mirror.from].history.across.mirrors.insert(mirror.name.clone(), history);
     }
 }

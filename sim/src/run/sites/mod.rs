@@ -1,7 +1,11 @@
 //! A run with several sites. Each goes through the phases of any run, with its own view, ledger and checkers. The load and its faults
 //! are the same for all; boot, settling and the final read take turns.
 
+mod account;
+mod backlog;
 mod compared;
+mod moved;
+mod records;
 
 use std::rc::Rc;
 
@@ -32,7 +36,7 @@ pub(super) struct Sites<'a> {
     /// The run of one site.
     run: Run<'a>,
     others: Vec<Site<'a>>,
-    /// The members of the groups that fail over. The other site's checkers do not know their records, so they have a history apart.
+    /// The members of groups in other sites than their own. The checkers there do not know their records, so they have a history apart.
     guests: Vec<(&'a FailOver, Load)>,
 }
 
@@ -52,7 +56,8 @@ impl<'a> Sites<'a> {
             site
         };
         let (first, others) = (site(plan), plan.sites.others.iter().map(site).collect());
-        let groups = plan.sites.fail_overs.iter().filter(|table| table.group.is_some());
+        let groups =
+            plan.sites.fail_overs.iter().filter(|table| table.group.is_some() && table.from != table.to);
         let guests = groups.map(|table| (table, Load::new(cluster.handle()))).collect();
         Sites { plan, run: Run { site: first, seed, cluster, kept_log_bytes }, others, guests }
     }
@@ -94,7 +99,9 @@ impl<'a> Sites<'a> {
             self.each(|run, _| run.enter(Phase::Settle));
             let recoveries = self.each(|run, site| run.settle_and_read(&schedule, at_boot[site]));
             self.catch_up();
-            (recoveries, self.each(|run, _| compared::read(run, plan)))
+            let logs = self.each(|run, _| compared::read(run, plan));
+            self.work_off(&schedule, &logs);
+            (recoveries, logs)
         });
         let Some((recoveries, logs)) = played else { watch::end_with(Some(self.so_far(&schedule))) };
         let ended = self
@@ -194,9 +201,9 @@ impl<'a> Sites<'a> {
             Some((mirror.name.clone(), loads[mirror.from].load.mirror(&mirror.name)?.finish()))
         };
         let journals = plan.sites.mirrors.iter().filter_map(journal).collect();
-        let arrived =
-            guests.iter().filter(|(table, _)| run.cluster.of(table.to).has_taken_over(&table.hosts));
-        let guests: Vec<_> = arrived.map(|(table, load)| (*table, load.finish().members)).collect();
+        let members =
+            |(table, load): &(&'a FailOver, Load)| ((table.table.as_str(), table.to), load.finish().members);
+        let guests: moved::Guests<'_> = guests.iter().map(members).collect();
         drop(run.cluster);
         let mut sites: Vec<RunOutcome> =
             plan.each_site().zip(ended).map(|(site, ended)| ended.check(site)).collect();
@@ -204,7 +211,11 @@ impl<'a> Sites<'a> {
             let site = plan.sites.names.iter().position(|known| *known == name).unwrap_or(0);
             sites[site].history.across.lost.get_or_insert((at, fault));
         }
-        compared::note(plan, &mut sites, (journals, guests), logs);
+        for (home, one) in schedule.into_iter().flat_map(Schedule::moves) {
+            sites[*home].history.across.moves.push(one.clone());
+        }
+        compared::note(plan, &mut sites, journals, logs);
+        moved::note(plan, &mut sites, &guests, logs);
         let across = checker::mirror::findings(
             plan,
             &plan.each_site().zip(&sites).map(|(plan, site)| site.finished(plan)).collect::<Vec<_>>(),

@@ -27,6 +27,8 @@ struct State {
 struct Member {
     slow: BTreeMap<SlowWork, u32>,
     leaves: bool,
+    /// Whether a failover has brought it here.
+    has_moved: bool,
     /// All its settings, once a fault has changed some.
     settings: Option<Properties>,
     waiting: Vec<Waker>,
@@ -97,6 +99,16 @@ impl Members {
     /// The settings of a client, unless they are those of its table.
     pub(in crate::run) fn settings(&self, host: &str) -> Option<Properties> {
         self.0.borrow().members.get(host)?.borrow().settings.clone()
+    }
+
+    /// A failover brings the client to this site.
+    pub(in crate::run) fn note_move(&self, host: &str) {
+        self.of(host).borrow_mut().has_moved = true;
+    }
+
+    /// Whether one has.
+    pub(in crate::run) fn has_moved(&self, host: &str) -> bool {
+        self.0.borrow().members.get(host).is_some_and(|member| member.borrow().has_moved)
     }
 
     /// A process of the member starts: what its last one was asked for is over. Slow work is the machine's and stays.

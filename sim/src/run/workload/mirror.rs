@@ -1,5 +1,7 @@
 //! The real mirror on a host of its own. One that fails is started again.
 
+use std::cell::Ref;
+
 use futures_util::future::join;
 use tribunal_engine::client::Kafka;
 use tribunal_engine::driver::{Clock as _, Platform as _};
@@ -13,6 +15,7 @@ use tribunal_scenario::plan::{ConsumerPlan, MirrorPlan};
 
 use super::connector::run;
 use super::{Counts, Load, group};
+use crate::evidence::history::History;
 use crate::run::cluster::Cluster;
 
 /// How long a supervisor waits before it starts the process again.
@@ -72,6 +75,11 @@ impl Load {
     /// The journal of a mirror that reads the site of this load.
     pub(in crate::run) fn mirror(&self, name: &str) -> Option<Shared> {
         self.counts.mirrors.borrow().get(name).cloned()
+    }
+
+    /// What its clients have seen so far.
+    pub(in crate::run) fn history(&self) -> Ref<'_, History> {
+        self.history.borrow()
     }
 
     /// Whether a member has started, and none has had a partition.

@@ -176,6 +176,7 @@ impl Load {
             |topic: &&TopicPlan| topic.config.log.timestamp_type == TimestampType::LogAppendTime;
         let topics = plan.topics.iter().filter(broker_time).map(|topic| topic.name.clone());
         self.history.borrow_mut().broker_time = topics.collect();
+        self.history.borrow_mut().across.mirrored.clone_from(&plan.sites.mirrored);
         for kind in &plan.consumers {
             match kind.group {
                 Some(_) => group::start(self, cluster, plan, kind),

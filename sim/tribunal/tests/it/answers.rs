@@ -119,6 +119,22 @@ fn a_site_that_returns_has_its_rpo_and_rto_and_its_copies() {
 }
 
 #[test]
+fn a_fail_back_has_rpo_rto_and_repeats_in_both_directions() {
+    let parts = [
+        "another site (RPO 0)",
+        "failed over to west worked again after 16.0 s (RTO)",
+        "In west, billing repeated 80 records and skipped none",
+        "failed back (fault return), east lacked",
+        "In east, billing repeated",
+        "east lacks 789 records of orders that west has",
+    ];
+    verdict("fail-back")
+        .says("○ ALLOWED: 789 acknowledged records were lost", &parts)
+        .lacks("A failover skips nothing”")
+        .exits_with(0);
+}
+
+#[test]
 fn final_results_wait_for_input() {
     verdict("quiet-input").says("✔ HELD", &["waited up to 63.", "stream time stands still"]).exits_with(0);
 }

@@ -1,4 +1,6 @@
-//! The action `fail-over`, and what it needs in the other site.
+//! The action `fail-over`, and what it needs in the site to which it moves clients.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::client::NewTopic;
 use tribunal_engine::id::TopicName;
@@ -6,8 +8,9 @@ use tribunal_engine::id::TopicName;
 use super::{cannot_run, named_by};
 use crate::action::Action;
 use crate::codes;
-use crate::diagnostic::{Sink, TextProblem};
-use crate::plan::{ConsumerPlan, FailOver, FaultPlan, MirrorPlan};
+use crate::diagnostic::{Sink, Span, TextProblem};
+use crate::limits::FAIL_OVERS_MAX;
+use crate::plan::{ConsumerPlan, FailOver, FaultPlan, MirrorPlan, copy_in, writing_sites};
 use crate::read::Section;
 use crate::target::{Target, TargetExpr};
 use crate::tree::Node;
@@ -27,7 +30,7 @@ pub(crate) fn action(
     section: &Section<'_>,
     names: &Names<'_>,
 ) -> Option<(Action, TargetExpr)> {
-    no_duration(sink, section, "fail-over", "the clients stay in the other site");
+    no_duration(sink, section, "fail-over", "the clients stay there until another `fail-over` moves them");
     if section.entry("to").is_none() {
         section.missing(sink, "to", "to = \"west\"");
     }
@@ -52,53 +55,88 @@ pub(crate) fn action(
     ))
 }
 
-/// Every table that a fault moves. Producers are added to their other site, with their topic.
-pub(super) fn plan(
+/// A table and a site that it can move to.
+pub(super) struct Wanted<'a> {
+    table: &'a str,
+    is_group: bool,
+    /// Its own site, and that one.
+    between: (usize, usize),
+    /// The head of the first fault that asks for it.
+    head: Span,
+}
+
+/// Every table that a fault moves, once for each site. Which move comes first is known only in a run.
+pub(super) fn wanted<'a>(
     sink: &mut Sink<'_>,
     top: &Section<'_>,
-    (faults, of_faults): (&[FaultPlan], &[usize]),
-    between @ (names, ..): Between<'_>,
-    sites: &mut [Site],
-) -> Vec<FailOver> {
-    let mut moves = Vec::new();
+    (faults, of_faults): (&'a [FaultPlan], &[usize]),
+    names: &[String],
+) -> Vec<Wanted<'a>> {
+    let mut all = Vec::new();
     for (fault, from) in faults.iter().zip(of_faults) {
+        let entry = top.node("fault").and_then(Node::table).and_then(|all| all.get(&fault.name));
+        let head = entry.map(|entry| entry.key_span).unwrap_or_default();
         for injection in &fault.injections {
             let Action::FailOver { to } = &injection.action else { continue };
-            let to = names.iter().position(|name| name == to).unwrap_or(0);
-            moves.extend(injection.targets.0.iter().map(|target| (target, *from, to, &fault.name)));
+            let between = (*from, names.iter().position(|name| name == to).unwrap_or(0));
+            all.extend(injection.targets.0.iter().filter_map(|target| match target {
+                Target::Producer(table) => Some(Wanted { table, is_group: false, between, head }),
+                Target::Consumer(table) => Some(Wanted { table, is_group: true, between, head }),
+                _ => None,
+            }));
         }
     }
-    // A group also reads what producers write in the other site.
-    moves.sort_by_key(|(target, ..)| matches!(target, Target::Consumer(_)));
-    let mut planned: Vec<FailOver> = Vec::new();
-    for (target, from, to, fault) in moves {
-        let (Target::Producer(table) | Target::Consumer(table)) = target else { continue };
-        let moved = match planned.iter().find(|known| known.table == *table) {
-            Some(known) if known.to == to => continue,
-            Some(known) => Err((
-                format!("`{table}` also fails over to {}", names[known.to]),
-                "a table can fail over to one site".to_owned(),
-            )),
-            None if from == to => Err((
-                format!("`{table}` is in {} already", names[to]),
-                "name another site in `to`".to_owned(),
-            )),
-            None if matches!(target, Target::Producer(_)) => producer(table, (from, to), between, sites),
-            None => group(table, (from, to), between, sites, &planned),
-        };
-        let head = top
-            .node("fault")
-            .and_then(Node::table)
-            .and_then(|all| all.get(fault))
-            .map(|entry| entry.key_span);
-        planned.extend(
-            moved
-                .map_err(|(message, help)| cannot_run(sink, head.unwrap_or_default(), message, &help))
-                .ok()
-                .flatten(),
-        );
-    }
-    planned
+    let leaving: BTreeSet<&str> =
+        all.iter().filter(|one| one.between.0 != one.between.1).map(|one| one.table).collect();
+    let (mut counts, mut seen) = (BTreeMap::<&str, usize>::new(), BTreeSet::new());
+    all.retain(|&Wanted { table, between: (_, to), head, .. }| {
+        let count = counts.entry(table).or_default();
+        *count += 1;
+        if *count == FAIL_OVERS_MAX + 1 {
+            let message = format!("more than {FAIL_OVERS_MAX} `fail-over` actions name `{table}`");
+            cannot_run(sink, head, message, "repeat two faults with `every` instead");
+        }
+        let is_new = seen.insert((table, to));
+        if is_new && !leaving.contains(table) {
+            let help = "name another site in `to`, or add the `fail-over` from which it returns";
+            cannot_run(sink, head, format!("`{table}` is in {} already", names[to]), help);
+        }
+        is_new && leaving.contains(table)
+    });
+    all
+}
+
+/// The producers among them, which are added to their other sites with their topics.
+pub(super) fn producers(
+    sink: &mut Sink<'_>,
+    wanted: &[Wanted<'_>],
+    between: Between<'_>,
+    sites: &mut [Site],
+) -> Vec<FailOver> {
+    let producers = wanted.iter().filter(|one| !one.is_group);
+    producers.filter_map(|one| noted(sink, one, producer(one.table, one.between, between, sites))).collect()
+}
+
+/// The groups, which also read what those producers write in other sites.
+pub(super) fn groups(
+    sink: &mut Sink<'_>,
+    wanted: &[Wanted<'_>],
+    between: Between<'_>,
+    sites: &[Site],
+    producers: &[FailOver],
+) -> Vec<FailOver> {
+    let groups = wanted.iter().filter(|one| one.is_group);
+    groups
+        .filter_map(|one| noted(sink, one, group(one.table, one.between, between, sites, producers)))
+        .collect()
+}
+
+fn noted(
+    sink: &mut Sink<'_>,
+    wanted: &Wanted<'_>,
+    moved: Result<Option<FailOver>, Problem>,
+) -> Option<FailOver> {
+    moved.map_err(|(message, help)| cannot_run(sink, wanted.head, message, &help)).ok().flatten()
 }
 
 /// `None` if a table that it needs has an error.
@@ -116,6 +154,11 @@ fn producer(
         .cloned();
     let Site { cluster, load, .. } = &mut sites[to];
     let (Some(producer), Some(topic), Some(cluster)) = (producer, topic, cluster) else { return Ok(None) };
+    let (hosts, topics) = (producer.hosts(), vec![topic.name.clone()]);
+    let moved = FailOver { table: table.to_owned(), from, to, topics, group: None, hosts };
+    if from == to {
+        return Ok(Some(moved));
+    }
     if mirrored[to].contains(&topic.name) {
         let help = "a mirror and a producer in one topic are not simulated; use DefaultReplicationPolicy, which loses and repeats the same records";
         return Err((
@@ -130,10 +173,9 @@ fn producer(
         load.topics.push(internal_topic(new, cluster).map_err(|(message, _)| (message, help))?);
         load.topic_names.push(topic.name.to_string());
     }
-    let hosts = producer.hosts();
     load.client_names.push(("producer", producer.name.clone()));
     load.producers.push(producer);
-    Ok(Some(FailOver { table: table.to_owned(), from, to, group: None, hosts }))
+    Ok(Some(moved))
 }
 
 fn group(
@@ -141,7 +183,7 @@ fn group(
     (from, to): (usize, usize),
     (names, mirrors, _): Between<'_>,
     sites: &[Site],
-    planned: &[FailOver],
+    producers: &[FailOver],
 ) -> Result<Option<FailOver>, Problem> {
     let Some(consumer) = sites[from].load.consumers.iter().find(|consumer| consumer.name == table) else {
         return Ok(None);
@@ -152,27 +194,20 @@ fn group(
             format!("remove `to` from [consumer.{table}]"),
         ));
     }
-    let mirror = mirrors.iter().find(|mirror| (mirror.from, mirror.to) == (from, to));
     let mut topics = Vec::new();
     for topic in &consumer.topics {
-        let Some(mirror) = mirror.filter(|mirror| mirror.topics.contains(topic)) else {
+        if copy_in(mirrors, (from, topic), to).is_none() {
             let help = format!(
                 "add [mirror.NAME] with from = \"{}\" and to = \"{}\", and include the topic in its `topics`",
                 names[from], names[to]
             );
             return Err((format!("`{table}` reads `{topic}`, which is not mirrored to {}", names[to]), help));
-        };
-        topics.push(mirror.flow.remote(topic));
-        let has_moved = |name: &String| planned.iter().any(|moved| moved.table == *name && moved.to == to);
-        if sites[to]
-            .load
-            .producers
-            .iter()
-            .any(|producer| producer.topic == *topic && has_moved(&producer.name))
-        {
-            topics.push(topic.clone());
         }
+        // What no mirror brings back is stranded, which is for the run to show.
+        let written = writing_sites(producers, from, topic).into_iter();
+        topics.extend(written.filter_map(|site| copy_in(mirrors, (site, topic), to)));
     }
     let there = ConsumerPlan { topics, ..consumer.clone() };
-    Ok(Some(FailOver { table: table.to_owned(), from, to, hosts: there.hosts(), group: Some(there) }))
+    let (topics, hosts) = (consumer.topics.clone(), there.hosts());
+    Ok(Some(FailOver { table: table.to_owned(), from, to, topics, hosts, group: Some(there) }))
 }

@@ -154,9 +154,12 @@ pub(super) fn shared(
         faults.iter().map(|fault| of_faults.get(&fault.name).copied().unwrap_or(0)).collect();
     // A mirror with an error is missing, and a failover would seem to need one.
     let moving = if mirrors.len() == mirror_names.len() { faults.as_slice() } else { &[] };
-    let fail_overs = fail_over::plan(sink, top, (moving, &of_faults), (&names, &mirrors, &mirrored), sites);
+    let wanted = fail_over::wanted(sink, top, (moving, &of_faults), &names);
+    let producers = fail_over::producers(sink, &wanted, (&names, &mirrors, &mirrored), sites);
     // The topic of a producer that has failed over may be mirrored back.
     topics::add(sink, (&mut mirrors, &heads), &names, sites, &mut mirrored);
+    let groups = fail_over::groups(sink, &wanted, (&names, &mirrors, &mirrored), sites, &producers);
+    let fail_overs = [producers, groups].concat();
     let wans = wan::wans(sink, top, &names);
     Shared {
         sites: Sites { names, wans, mirrors, fail_overs, of_faults, ..Sites::default() },

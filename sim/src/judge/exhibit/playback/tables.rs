@@ -47,7 +47,7 @@ impl<'a> Tables<'a> {
         let site = |(name, run): (&'a String, &RunOutcome)| {
             let across = &run.history.across;
             let mut acknowledged: Vec<Instant> =
-                across.acknowledged.values().flat_map(|all| all.values().copied()).collect();
+                across.acknowledged.values().flatten().map(|one| one.at).collect();
             acknowledged.sort_unstable();
             let lost = across.lost.as_ref().map(|(at, _)| *at);
             Site { name, lost, acknowledged, only_here: exposure(across, |_, _| true).steps() }

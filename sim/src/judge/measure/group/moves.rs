@@ -171,6 +171,9 @@ pub(super) fn between_owners(group: &Group<'_>, plan: &Plan, run: &RunOutcome, f
             let [(_, before, gone), (from, after, _)] = pair else { continue };
             figures.moved += u64::from(before.name != after.name);
             if let Some(gone) = gone.filter(|gone| gone <= from) {
+                // Nothing waited for a group while it was in another site.
+                let returns = run.history.across.moves_of(&group.table.name).map(|one| one.at);
+                let gone = returns.filter(|at| at <= from).fold(gone, Instant::max);
                 figures.takeovers.record(from.since(gone));
                 figures.stops.push(Span { start: gone, end: *from });
                 longest = longest.max(Some((from.since(gone), gone)));

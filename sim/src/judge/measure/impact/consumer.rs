@@ -17,7 +17,8 @@ use super::{Facts, Harm, Pace, Site, Span, When};
 use crate::checker::Case;
 use crate::checker::group::Group;
 use crate::checker::group::lag::Lag;
-use crate::evidence::history::{MemberLife, RecordId};
+use crate::evidence::history::{Account, Handling, Miss, Move, RecordId};
+use crate::judge::measure::moves::fled;
 use crate::judge::measure::unread::is_on_its_way;
 use crate::judge::measure::{GroupFigures, Measured};
 
@@ -96,12 +97,17 @@ fn quota(table: &ConsumerPlan) -> Option<Explanation> {
     Some(Explanation { text: format!("Its quota is {quota}."), causes: vec![quota] })
 }
 
-/// `all` are the figures of all sites.
-pub(super) fn of_group(site: Site<'_>, all: &Measured, group: &Group<'_>) -> Facts {
+/// When a group first failed back to its own site. From then on, its account has what it does there.
+fn returned(Site { plan, run, .. }: Site<'_>, table: &str) -> Option<Instant> {
+    run.history.across.moves_of(table).find(|one| one.to == plan.sites.own).map(|one| one.at)
+}
+
+/// `all` are the figures of all sites, and `first` is the first site.
+pub(super) fn of_group(site: Site<'_>, (all, first): (&Measured, Site<'_>), group: &Group<'_>) -> Facts {
     let (Site { run, measured, .. }, table) = (site, group.table);
     let Some(figures) = all.groups.get(&table.name) else { return Facts::default() };
-    let mut handled = Handled::new();
-    for life in &group.lives {
+    let (mut handled, returned) = (Handled::new(), returned(site, &table.name));
+    for life in group.lives.iter().filter(|life| returned.is_none_or(|at| life.began < at)) {
         for poll in life.deliveries.chunk_by(|one, next| one.partition == next.partition) {
             let Some(partition) = life.partition(poll[0].partition) else { continue };
             let done = poll.iter().filter_map(|one| Some((one.offset, one.record, one.processed?)));
@@ -115,13 +121,18 @@ pub(super) fn of_group(site: Site<'_>, all: &Measured, group: &Group<'_>) -> Fac
     let of_partitions = stops(&facts.work, facts.usual).into_iter().filter(|_| table.quota.is_none());
     facts.stops.extend(of_partitions.filter(|stop| !was_busy(group, *stop)));
     add_skipped(site, group, &mut facts);
-    if let Some(lives) = run.history.across.failed_over.get(&table.name) {
-        add_failover(all, &table.name, lives, &mut facts);
-        let resumed = lives.iter().flat_map(|life| &life.deliveries).filter_map(|one| one.processed).min();
-        let lost = run.history.across.lost.as_ref().map(|(at, _)| *at);
-        facts.stops.extend(
-            lost.zip(resumed).filter(|(start, end)| start < end).map(|(start, end)| Span { start, end }),
-        );
+    let across = &run.history.across;
+    if let Some(account) = across.accounts.get(&table.name) {
+        add_account(account, across.moves_of(&table.name).last(), all.end, &mut facts);
+    }
+    if across.has_moved(&table.name) {
+        facts.stops.extend(across.moves_of(&table.name).filter_map(|one| {
+            let down = fled(first.plan, first.run, one).into_iter().map(|(_, since)| since).min();
+            Some(Span {
+                start: down.unwrap_or(one.at),
+                end: one.works.map_or(all.end, |at| one.resumed.unwrap_or(at)),
+            })
+        }));
         return Facts { pace: Pace::Known(None), ..facts };
     }
     facts.stops.extend(&figures.absences);
@@ -177,15 +188,17 @@ fn was_busy(group: &Group<'_>, wait: Span) -> bool {
 
 /// The records that the group has gone past without processing them, or without writing their output.
 fn skipped<'a>(
-    Site { plan, run, .. }: Site<'a>,
+    site @ Site { plan, run, .. }: Site<'a>,
     group: &Group<'_>,
 ) -> BTreeSet<(&'a TopicPartition, Offset)> {
+    let returned = returned(site, &group.table.name);
     let violations = |guarantee| run.finding(guarantee).into_iter().flat_map(|finding| &finding.violations);
     let lost: BTreeSet<_> = violations(Guarantee::NoAckedRecordLost).filter_map(|one| one.record).collect();
     let finished = run.finished(plan);
     let all =
         violations(Guarantee::AtLeastOnceProcessing).chain(violations(Guarantee::ExactlyOnceProcessing));
     let own = all.filter_map(|violation| match &violation.case {
+        Case::Unprocessed(one) if returned.is_some() && returned <= one.passed => None,
         Case::Unprocessed(one) if one.group == group.id => Some((&one.partition, one.offset)),
         Case::Miscounted(one) if one.table == group.table.name && one.results == 0 && !one.is_aborted => {
             let (partition, offset) = (&one.place.0, one.place.1);
@@ -222,18 +235,32 @@ fn add_skipped(site: Site<'_>, group: &Group<'_>, facts: &mut Facts) {
     }
 }
 
-/// What the group did in the other site.
-fn add_failover(all: &Measured, table: &str, lives: &[MemberLife], facts: &mut Facts) {
-    let deliveries = lives.iter().flat_map(|life| &life.deliveries);
-    facts.work.extend(deliveries.filter_map(|one| Some(Work::new(0, one.at, Some(one.processed?), all.end))));
-    let began = lives
-        .iter()
-        .filter_map(|life| life.deliveries.first()?.processed)
-        .min()
-        .map_or(When::Unknown, When::At);
-    for failover in all.across.figures.failovers.iter().filter(|one| one.is_real && one.group == table) {
-        facts.harm.push((Harm::Repeated, began.clone(), failover.repeated.total));
-        facts.harm.push((Harm::Skipped, began.clone(), failover.skipped.total));
+/// What the group did after its first move, and what failovers kept from it.
+fn add_account(account: &Account, last: Option<&Move>, end: Instant, facts: &mut Facts) {
+    for one in account.stays.iter().skip(1).flat_map(|stay| &stay.processed) {
+        let at = When::At(one.done);
+        match one.how {
+            Handling::Again => facts.harm.push((Harm::Repeated, at, 1)),
+            how => {
+                facts.work.push(Work::new(0, one.given, Some(one.done), end));
+                facts.harm.extend((how == Handling::Late).then_some((Harm::Reordered, at, 1)));
+            }
+        }
+    }
+    for missed in &account.missed {
+        match missed.why {
+            Miss::Skipped { stay: stay @ 1.., .. } => {
+                let began = account.stays[stay].processed.first().map(|one| one.done);
+                facts.harm.push((Harm::Skipped, began.map_or(When::Unknown, When::At), 1));
+            }
+            Miss::Stranded => {
+                let when = last
+                    .map_or(When::Unknown, |one| When::By(Some(one.fault.clone()), one.at.max(missed.at)));
+                facts.harm.push((Harm::Skipped, when, 1));
+            }
+            Miss::Waiting if account.stays.len() > 1 => facts.work.push(Work::new(0, missed.at, None, end)),
+            _ => {}
+        }
     }
 }
 

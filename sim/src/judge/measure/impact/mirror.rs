@@ -11,6 +11,7 @@ use tribunal_scenario::plan::{MirrorPlan, socket_buffer};
 
 use super::work::{End, Work, stops};
 use super::{Facts, Harm, Pace, Site, When};
+use crate::evidence::history::Written;
 use crate::judge::measure::leaders_at;
 
 pub(super) fn facts(sites: &[Site<'_>], table: &MirrorPlan) -> Facts {
@@ -22,10 +23,18 @@ pub(super) fn facts(sites: &[Site<'_>], table: &MirrorPlan) -> Facts {
     let Some(history) = across.mirrors.get(&table.name) else { return facts };
     for (queue, (partition, pair)) in (0..).zip(history.pairs.iter().flatten()) {
         let absent: BTreeMap<_, _> = pair.absent.iter().copied().collect();
-        for (offset, due) in across.acknowledged.get(partition).into_iter().flatten() {
+        let mut in_order: Vec<&Written> = across.acknowledged.get(partition).into_iter().flatten().collect();
+        if in_order.windows(2).any(|two| two[0].offset == two[1].offset) {
+            in_order.sort_by_key(|one| one.at);
+        }
+        for written @ Written { offset, at: due, .. } in in_order {
             let given_up = |until| Work { due: *due, until, queue, end: End::GivenUp };
-            let work = match (absent.get(offset), &across.lost) {
-                (None, _) => pair.safe_at(*offset).map(|at| Work::new(queue, *due, Some(at), end)),
+            // After a loss of records, another one may have taken its offset.
+            let is_copied = history.copied_at(partition, *offset, written.record).is_some();
+            let work = match (absent.get(offset).filter(|_| !is_copied), &across.lost) {
+                (None, _) => {
+                    history.safe_at(partition, written).map(|at| Work::new(queue, *due, Some(at), end))
+                }
                 (Some(Absence::Behind), Some((lost, _))) => {
                     Some(given_up(lost.after(Duration::from_nanos(1))))
                 }
@@ -37,12 +46,9 @@ pub(super) fn facts(sites: &[Site<'_>], table: &MirrorPlan) -> Facts {
             };
             facts.work.extend(work);
         }
-        let mut seen = BTreeSet::new();
         for copy in &pair.copies {
             let when = copy.since.map_or(When::Unknown, When::At);
-            facts
-                .harm
-                .extend(copy.of.filter(|of| !seen.insert(*of)).map(|_| (Harm::Repeated, when.clone(), 1)));
+            facts.harm.extend(copy.is_repeat.then(|| (Harm::Repeated, when.clone(), 1)));
             facts.harm.extend((!copy.is_whole).then_some((Harm::Wrong, when, 1)));
         }
         let late = pair.late.iter().map(|offset| pair.copied_at(*offset).map_or(When::Unknown, When::At));

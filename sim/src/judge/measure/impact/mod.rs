@@ -164,7 +164,8 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, measured: &Measured) -> (Impact,
                 Client::Consumer(table) => match groups.iter().find(|group| group.table.name == table.name) {
                     Some(group) => (
                         ClientKind::Group,
-                        writers.with_sends(&table.name, consumer::of_group(*site, measured, group)),
+                        writers
+                            .with_sends(&table.name, consumer::of_group(*site, (measured, sites[0]), group)),
                     ),
                     None => (ClientKind::Consumer, consumer::alone(*site, table)),
                 },

@@ -77,9 +77,7 @@ impl<'a> Writers<'a> {
     /// `all` are the figures of all sites, which have its wait for a site that is down.
     pub(super) fn of_producer(&self, all: &Measured, table: &ProducerPlan) -> Facts {
         let Site { plan, run, measured } = self.site;
-        let has_moved_here =
-            plan.sites.fail_overs.iter().any(|moved| moved.table == table.name && moved.to == plan.sites.own);
-        let is_home = !all.sites.is_empty() && !has_moved_here;
+        let is_home = !all.sites.is_empty() && !plan.sites.is_guest(&table.name);
         let mut facts =
             self.with_sends(&table.name, Facts { usual: table.config.linger, ..Facts::default() });
         for index in self.clients.get(table.name.as_str()).into_iter().flatten() {

@@ -64,7 +64,8 @@ struct Member {
 /// Starts every member of a group; those that faults add come later.
 pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &ConsumerPlan) {
     let Some(group) = &kind.group else { return };
-    for (number, host) in kind.hosts().into_iter().enumerate() {
+    let hosts = kind.hosts();
+    for (number, host) in hosts.iter().cloned().enumerate() {
         let rack = plan.cluster.rack_of_client(&kind.name, number).map(str::to_owned);
         let member = Member {
             load: load.clone(),
@@ -79,12 +80,21 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
             output: Output::new(load, kind, &host, number),
             has_markers: plan.has_transactions(),
         };
+        // After it has failed back, it also reads the copies of what was written in other sites.
+        let returned = plan.sites.group_in(&kind.name, plan.sites.own).map(|back| Member {
+            kind: ConsumerPlan { topics: back.topics.clone(), ..kind.clone() },
+            partitions: Load::all_partitions_of(plan, &back.topics),
+            ..member.clone()
+        });
+        // A member that is added later reads the same topics as the first.
+        let first = hosts[0].clone();
         let stream = cluster.rng().fork(&format!("consumer/{host}"));
         let boots = Cell::new(0_u64);
         let spread =
             if number < group.members as usize { start_spread(plan, &member.config) } else { Duration::ZERO };
         let process = move |platform: SimPlatform| {
             boots.set(boots.get() + 1);
+            let member = returned.as_ref().filter(|_| member.members.has_moved(&first)).unwrap_or(&member);
             let stream = stream.fork(&format!("boot/{}", boots.get()));
             let guard = member.output.as_ref().map(|output| output.begin(boots.get() > 1));
             let is_late = boots.get() == 1 && !spread.is_zero();

@@ -146,17 +146,23 @@ impl MemberRecorder {
         };
         self.write(|life| {
             let first = life.deliveries.len();
-            life.deliveries.extend(records.iter().zip(known).filter_map(|(record, known)| {
-                Some(Delivery {
-                    partition: *self.indexes.get(&record.partition)?,
+            for (record, known) in records.iter().zip(known) {
+                let place = self.indexes.get(&record.partition).zip(owned.get(&record.partition));
+                let Some((partition, ownership)) = place else { continue };
+                if known.is_none() {
+                    let named = RecordId::of_record(record.value.as_deref(), &record.headers);
+                    life.unrecognised.extend(named.map(|id| (life.deliveries.len(), id)));
+                }
+                life.deliveries.push(Delivery {
+                    partition: *partition,
                     offset: record.offset,
                     leader_epoch: record.leader_epoch,
                     record: known,
                     at,
                     processed: None,
-                    ownership: *owned.get(&record.partition)?,
-                })
-            }));
+                    ownership: *ownership,
+                });
+            }
             first..life.deliveries.len()
         })
     }

@@ -232,6 +232,7 @@ pub fn committed_offsets(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Pro
     let groups: Vec<(String, Vec<TopicPartition>)> = plan
         .consumers
         .iter()
+        .map(|kind| plan.sites.group_in(&kind.name, plan.sites.own).unwrap_or(kind))
         .filter_map(|kind| Some((kind.group.as_ref()?.id.clone(), Load::partitions_of(plan, &kind.topics))))
         .collect();
     load.history.borrow_mut().commits_asked = Some(load.handle.now());
