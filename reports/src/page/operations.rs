@@ -5,7 +5,7 @@ use tribunal_results::artifact::RunArtifact;
 use tribunal_results::operations;
 
 pub(super) fn any(artifact: &RunArtifact) -> bool {
-    artifact.variants.iter().any(|variant| !variant.figures.impact.operations.is_empty())
+    operations::table(artifact).is_some()
 }
 
 pub(super) fn section(artifact: &RunArtifact) -> Markup {

@@ -55,8 +55,9 @@ pub fn details(artifact: &RunArtifact) -> Vec<String> {
     each(artifact).map(text).collect()
 }
 
+/// A scaled run has none: their figures depend on capacity.
 fn each(artifact: &RunArtifact) -> impl Iterator<Item = (&Variant, &String, &Operation)> {
-    artifact.variants.iter().flat_map(|variant| {
+    artifact.variants.iter().filter(|_| !artifact.is_scaled()).flat_map(|variant| {
         variant.figures.impact.operations.iter().map(move |(fault, operation)| (variant, fault, operation))
     })
 }

@@ -177,6 +177,7 @@ fn has_other_reason(artifact: &RunArtifact, run: &RunOutcome) -> bool {
         || variant.verdicts.iter().all(|verdict| verdict.outcome != Outcome::Held)
         || variant.figures.streams.values().any(|stream| stream.late + stream.unmatched > 0)
         || artifact.not_tested.iter().any(|untested| !untested.causes.is_empty())
+        || run.each_site().any(|site| !site.view.hits.rolls.is_empty())
         || run.each_site().any(|site| !site.history.blocked.is_empty())
 }
 

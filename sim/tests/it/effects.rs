@@ -3,6 +3,7 @@
 mod changes;
 mod machines;
 mod metrics;
+mod operations;
 mod playback;
 mod racks;
 mod requests;

@@ -14,6 +14,7 @@ mod chaos;
 mod class;
 mod clients;
 mod cluster;
+mod operations;
 mod own;
 mod programs;
 mod scene;
@@ -99,4 +100,5 @@ fn faults(root: &Draw, scene: &mut Scene<'_>) {
     chaos::of_clients(&mut root.part("client faults"), scene);
     chaos::of_one_disk(&mut root.part("disk"), scene);
     changes::draw(&mut root.part("changes"), scene);
+    operations::draw(&mut root.part("operations"), scene);
 }

@@ -172,6 +172,21 @@ fn a_broker_that_acknowledges_too_early_breaks_the_guarantee() {
 }
 
 #[test]
+fn operations_that_reach_beyond_the_own_topics_are_refused_by_name() {
+    for (action, why) in [
+        ("'reassign', partition = 'orders/0', replicas = [2, 3], throttle = '1MB/s'", "has a `throttle`"),
+        ("'expand', brokers = 1", "is `expand`"),
+        ("'drain', target = 'leader(orders/0)'", "is `drain`"),
+        ("'rolling-restart'", "is a `rolling-restart`"),
+    ] {
+        let text = scenario("", &format!("[fault]\nop = {{ at = '1s', action = {action} }}"));
+        let (scenario, _) = tribunal_scenario::parse("test.toml", &text).expect("a scenario");
+        let refusal = crate::faults::needs(&scenario.variants[0]).err().expect("it is refused");
+        assert!(refusal.contains(&format!("[fault.op] {why}")), "{refusal}");
+    }
+}
+
+#[test]
 fn a_hook_that_does_nothing_tests_nothing() {
     let moves =
         "[fault.moves]\nat = \"3s\"\naction = \"reassign\"\npartition = \"orders/0\"\nreplicas = [2, 3]\n";

@@ -472,6 +472,7 @@ impl<'a> Scope<'_, 'a> {
             self.variants.iter().rev().max_by_key(|variant| variant.figures.impact.whole.longest_stop());
         crate::operations::sentences(self.artifact, self.variants)
             .into_iter()
+            .filter(|_| !self.artifact.is_scaled())
             .chain(variant.and_then(|variant| extent::stopped(variant, told)))
             .chain(extent::latency(self.variants).filter(|_| !self.artifact.is_scaled()))
             .collect()

@@ -209,8 +209,18 @@ fn the_only_replica_is_the_cause_and_not_its_controller() {
 }
 
 #[test]
+fn a_reassignment_has_its_duration_and_its_bytes_in_the_headline() {
+    let parts =
+        ["Reassignment move took 66.", "and moved 29.", "later, without load", "Replicas in sync count"];
+    verdict("reassignment-duration")
+        .says("○ TOO SLOW", &parts)
+        .shows(&["0 lost", "duration under load"])
+        .exits_with(0);
+}
+
+#[test]
 fn a_throttle_below_the_inflow_has_no_check_mark() {
-    let parts = ["cannot finish under this load", "throttled.rate=50000", "below the inflow"];
+    let parts = ["cannot finish under this load", "throttled.rate=50000", "below the inflow", "would finish"];
     verdict("throttle-below-inflow").says("○ TOO SLOW", &parts).exits_with(0);
 }
 

@@ -7,7 +7,9 @@ use tribunal_scenario::plan::THROTTLED_RATES;
 
 use super::capacity::{Capacity, Limit, Usage};
 use super::{Firing, nanos, obstacle};
-use crate::evidence::operation::{Side, Transfer};
+use crate::evidence::fault::FaultTarget;
+use crate::evidence::operation::Transfer;
+use crate::evidence::view::ClusterEventKind;
 
 /// The throttle that is proposed is this much above the load.
 const HEADROOM: f64 = 1.5;
@@ -29,14 +31,20 @@ pub(super) fn complete(firing: Firing<'_>, transfer: &Transfer, operation: Opera
         let obstacle = Some(obstacle(ObstacleKind::Refused, text, remedy));
         return Operation { end: OperationEnd::Unfinished, obstacle, ..operation };
     }
-    let was_started = |id| run.view.partitions.values().any(|partition| partition.replicas.contains_key(id));
+    let was_started = |id| {
+        run.view.cluster_events.iter().any(|it| it.what == ClusterEventKind::Started && it.node == Some(id))
+    };
     let end = match fault.ended.zip(transfer.load_ended) {
         Some((ended, load_ended)) if ended <= load_ended => OperationEnd::UnderLoad,
-        // The operator gives up on a broker that was never added.
-        Some((ended, load_ended)) if transfer.copies.iter().all(|copy| was_started(&copy.broker)) => {
-            OperationEnd::AfterLoad(nanos(ended.since(load_ended)))
+        _ if let Some(id) =
+            fault.targets.iter().filter_map(FaultTarget::broker).find(|id| !was_started(*id)) =>
+        {
+            let text = format!("{name} did not finish, because broker {id} was never added");
+            let obstacle = Some(obstacle(ObstacleKind::Undecided, text, ""));
+            return Operation { end: OperationEnd::Unfinished, obstacle, ..operation };
         }
-        _ => OperationEnd::Unfinished,
+        Some((ended, load_ended)) => OperationEnd::AfterLoad(nanos(ended.since(load_ended))),
+        None => OperationEnd::Unfinished,
     };
     let since = transfer.times.first().copied().or(transfer.planned).unwrap_or(run.load().0);
     let own = Reassignment { firing, transfer, capacity: Capacity::of(firing, transfer, since) };
@@ -87,10 +95,11 @@ impl Reassignment<'_> {
         {
             return Some(self.too_slow(*limit, usage, ""));
         }
-        let mut limits = self.capacity.limits.values();
-        let why = if throttles.iter().any(|(_, usage)| self.is_losing(&usage.copies).is_none()) {
-            "its throttle is below its load, but the load ended too soon to tell"
-        } else if limits.any(|usage| self.is_losing(&usage.copies) == Some(true)) {
+        let all: Vec<usize> = (0..self.transfer.copies.len()).collect();
+        let gaps = self.gaps(&all);
+        let why = if !throttles.is_empty() {
+            "its throttle is below what followers fetch, but the load ended too soon to tell"
+        } else if self.is_losing(&all) == Some(true) && gaps.last() >= gaps.first() {
             "new replicas were not catching up when the load ended"
         } else {
             return None;
@@ -102,8 +111,10 @@ impl Reassignment<'_> {
     /// `how` says if that is computed and was not seen.
     fn too_slow(&self, limit: Limit, usage: &Usage, how: &str) -> Obstacle {
         let name = self.firing.name;
+        // Throttles and the load are scaled alike, and the user has written them in full.
+        let full = |rate: f64| self.firing.plan.run.scale.whole_of(rate as u64);
         let [rate, load, inflow] =
-            [usage.rate, usage.load, usage.inflow].map(|it| format!("{}/s", format::bytes(it as u64)));
+            [usage.rate, usage.load, usage.inflow].map(|it| format!("{}/s", format::bytes(full(it))));
         let start = format!("{name} cannot finish under this load{how}");
         let Limit::Throttle(side, broker) = limit else {
             return obstacle(
@@ -112,10 +123,10 @@ impl Reassignment<'_> {
                 "",
             );
         };
-        let cause = Cause::setting(THROTTLED_RATES[side as usize], usage.rate as u64);
-        let needed = match side {
-            _ if usage.rate < usage.inflow || load == inflow => format!("the inflow of {inflow}"),
-            Side::Leader | Side::Follower => {
+        let cause = Cause::setting(THROTTLED_RATES[side as usize], full(usage.rate));
+        let needed = match usage.rate < usage.inflow || load == inflow {
+            true => format!("the inflow of {inflow}"),
+            false => {
                 format!("the {load} that followers fetch of an inflow of {inflow}")
             }
         };
@@ -134,18 +145,21 @@ impl Reassignment<'_> {
                 )
             }
             None => {
-                format!("{counts}A throttle of {}/s would finish.", format::bytes(round_up(most * HEADROOM)))
+                format!(
+                    "{counts}A throttle of {}/s would finish.",
+                    format::bytes(round_up(full(most * HEADROOM)))
+                )
             }
         };
         Obstacle { kind: ObstacleKind::TooSlow, why: Explanation { text, causes: vec![cause] }, remedy }
     }
 
-    /// The slowest limit decides: its backlog over the rate that the load leaves. `None` if the partitions hold no earlier data.
+    /// The slowest limit decides: its backlog over the rate that the load leaves. `None` without earlier data, and at a scale.
     fn extrapolation(&self) -> Option<(Extrapolation, Option<Obstacle>)> {
         let (Firing { plan, fault, .. }, copies) = (self.firing, &self.transfer.copies);
         let data: Vec<u64> = copies.iter().map(|copy| plan.data_per_replica(&copy.partition.topic)).collect();
         // Without a sample, the throttles are not known.
-        if data.iter().all(|bytes| *bytes == 0) || self.transfer.times.is_empty() {
+        if data.iter().all(|bytes| *bytes == 0) || self.transfer.times.is_empty() || plan.is_scaled() {
             return None;
         }
         let size = |copy: usize| (data[copy] + copies[copy].size) as f64;
@@ -175,8 +189,7 @@ impl Reassignment<'_> {
 }
 
 /// The next number with two significant digits.
-fn round_up(value: f64) -> u64 {
-    let value = (value as u64).max(1);
-    let step = 10_u64.pow(value.ilog10().saturating_sub(1));
+fn round_up(value: u64) -> u64 {
+    let step = 10_u64.pow(value.max(1).ilog10().saturating_sub(1));
     value.div_ceil(step) * step
 }

@@ -19,6 +19,7 @@ struct Partition {
     /// The number of its topic.
     topic: usize,
     replicas: Vec<NodeId>,
+    keeps_leader: bool,
 }
 
 /// The replicas or the preferred leaders of each broker, in all and by topic.
@@ -58,7 +59,11 @@ fn partitions(current: &Assignment) -> Vec<Partition> {
     let topics: BTreeMap<_, usize> = current.keys().map(|name| &name.topic).zip(0..).collect();
     current
         .iter()
-        .map(|(name, replicas)| Partition { topic: topics[&name.topic], replicas: replicas.clone() })
+        .map(|(name, replicas)| Partition {
+            topic: topics[&name.topic],
+            replicas: replicas.clone(),
+            keeps_leader: false,
+        })
         .collect()
 }
 
@@ -104,9 +109,7 @@ pub(super) fn spread(current: &Assignment, brokers: &Brokers) -> Assignment {
             None => _ = blocked.insert((from, to)),
         }
     }
-    all.chunk_by_mut(|one, next| one.topic == next.topic)
-        .for_each(|topic| even_out_leaders(topic, &|_| true));
-    even_out_leaders(&mut all, &|_| true);
+    choose_leaders(&mut all);
     changed(current, all)
 }
 
@@ -119,7 +122,7 @@ pub(super) fn drain(
 ) -> Result<Assignment, Misfit> {
     let mut all = partitions(current);
     let mut counts = Counts::of(&all, usize::MAX);
-    for (name, Partition { topic, replicas }) in current.keys().zip(&mut all) {
+    for (name, Partition { topic, replicas, .. }) in current.keys().zip(&mut all) {
         while let Some(place) = replicas.iter().position(|id| drained.contains(id)) {
             let from = replicas[place];
             let to = brokers.keys().copied().filter(|id| !replicas.contains(id)).min_by_key(|id| {
@@ -130,19 +133,24 @@ pub(super) fn drain(
             counts.shift(*topic, from, replicas[place]);
         }
     }
-    let moves: Vec<bool> =
-        current.values().zip(&all).map(|(before, after)| *before != after.replicas).collect();
-    even_out_leaders(&mut all, &|place| moves[place]);
+    current.values().zip(&mut all).for_each(|(before, after)| after.keeps_leader = *before == after.replicas);
+    choose_leaders(&mut all);
     Ok(changed(current, all))
 }
 
-/// Reorders the replicas of the partitions that `may_change`, until no broker can pass a leadership on to one that has two fewer.
-fn even_out_leaders(all: &mut [Partition], may_change: &dyn Fn(usize) -> bool) {
+/// Evens out the preferred leaders of each topic, and then those of all.
+fn choose_leaders(all: &mut [Partition]) {
+    all.chunk_by_mut(|one, next| one.topic == next.topic).for_each(even_out_leaders);
+    even_out_leaders(all);
+}
+
+/// Reorders replicas until no broker can pass a leadership on to one that has two fewer.
+fn even_out_leaders(all: &mut [Partition]) {
     let mut counts = Counts::of(all, 1);
     loop {
         // For each leader and each of its followers, the partition that is best passed on.
         let mut steps: BTreeMap<NodeId, BTreeMap<NodeId, (i64, usize)>> = BTreeMap::new();
-        for (place, partition) in all.iter().enumerate().filter(|(place, _)| may_change(*place)) {
+        for (place, partition) in all.iter().enumerate().filter(|(_, it)| !it.keeps_leader) {
             let Some((from, followers)) = partition.replicas.split_first() else { continue };
             for to in followers {
                 let step = (counts.excess(Some(partition.topic), *from, *to), place);
@@ -154,7 +162,7 @@ fn even_out_leaders(all: &mut [Partition], may_change: &dyn Fn(usize) -> bool) {
         leaders.sort_by_key(|id| Reverse(counts.get(None, *id)));
         let Some(chain) = leaders.into_iter().find_map(|from| chain(from, &steps, &counts)) else { return };
         for (place, to) in chain {
-            let Partition { topic, replicas } = &mut all[place];
+            let Partition { topic, replicas, .. } = &mut all[place];
             counts.shift(*topic, replicas[0], to);
             replicas.sort_by_key(|id| *id != to);
         }

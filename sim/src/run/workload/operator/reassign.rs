@@ -168,9 +168,7 @@ impl Task {
         }
         if !is_given {
             // Whatever the response is: who leads now is seen in the cluster.
-            let _ = admin
-                .elect_leaders(ElectLeadersRequest::PREFERRED, Some(assignment.into_keys().collect()))
-                .await;
+            let _ = admin.elect_leaders(ElectLeadersRequest::PREFERRED, None).await;
         }
     }
 
