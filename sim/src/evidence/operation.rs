@@ -108,7 +108,7 @@ pub struct Source {
     pub leader: NodeId,
     /// Its replicas.
     pub replicas: Vec<NodeId>,
-    /// The bytes that a thousand offsets take in its log when the load ends.
+    /// The bytes that a thousand offsets took in its log from then until the load ended.
     pub bytes_per_thousand: u64,
 }
 

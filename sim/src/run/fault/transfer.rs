@@ -19,6 +19,8 @@ pub(super) struct Survey {
     transfer: Transfer,
     /// For each new replica, the largest size of each segment so far, because retention deletes some. `None` when it is done.
     segments: Vec<Option<BTreeMap<Offset, u64>>>,
+    /// The logs when the operator had chosen the replicas.
+    extents: BTreeMap<TopicPartition, Extent>,
     /// The number of partitions that were under way at the last look.
     under_way: Option<usize>,
     next_sample: Instant,
@@ -30,6 +32,7 @@ impl Survey {
             reassigning,
             transfer: Transfer::default(),
             segments: Vec::new(),
+            extents: BTreeMap::new(),
             under_way: None,
             next_sample: now,
         }
@@ -61,9 +64,13 @@ impl Survey {
     pub(super) fn after_the_load(&mut self, cluster: &Cluster) -> Transfer {
         self.look(cluster);
         self.count_copied(cluster);
-        self.transfer.load_ended.get_or_insert(cluster.now());
-        for (name, source) in self.transfer.sources.iter_mut().filter(|(_, it)| it.bytes_per_thousand == 0) {
-            source.bytes_per_thousand = bytes_per_thousand(cluster, name).unwrap_or(0);
+        if self.transfer.load_ended.is_none() {
+            self.transfer.load_ended = Some(cluster.now());
+            for (name, source) in &mut self.transfer.sources {
+                let size =
+                    Extent::of(cluster, name).and_then(|it| it.bytes_per_thousand(self.extents.get(name)));
+                source.bytes_per_thousand = size.unwrap_or(0);
+            }
         }
         self.transfer.clone()
     }
@@ -76,6 +83,7 @@ impl Survey {
         for (name, partition) in &cluster.recorder().view().partitions {
             let replicas =
                 before.get(name).cloned().unwrap_or_else(|| partition.replicas.keys().copied().collect());
+            self.extents.extend(Extent::of(cluster, name).map(|extent| (name.clone(), extent)));
             let leader = leader(cluster, name).or(replicas.first().copied());
             transfer.sources.extend(
                 leader.map(|leader| (name.clone(), Source { leader, replicas, bytes_per_thousand: 0 })),
@@ -143,13 +151,31 @@ fn longest(cluster: &Cluster, partition: &TopicPartition, brokers: &[NodeId]) ->
     brokers.iter().map(size).max().unwrap_or(0)
 }
 
-/// Of the segments that were not compacted, on the replica that has most.
-fn bytes_per_thousand(cluster: &Cluster, name: &TopicPartition) -> Option<u64> {
-    let view = cluster.recorder().view();
-    let partition = view.partitions.get(name)?;
-    let (broker, replica) = partition.replicas.iter().max_by_key(|(_, replica)| replica.end())?;
-    let mut segments = cluster.segment_sizes(*broker, name);
-    segments.retain(|(base, _)| *base >= partition.compacted_before);
-    let offsets = u64::try_from(replica.end().since(segments.iter().map(|(base, _)| *base).min()?)).ok()?;
-    (segments.iter().map(|(_, size)| size).sum::<u64>() * 1_000).checked_div(offsets)
+/// Where the segments of a log that were not compacted begin and end, and their bytes.
+#[derive(Clone, Copy)]
+struct Extent {
+    start: Offset,
+    end: Offset,
+    bytes: u64,
+}
+
+impl Extent {
+    /// Of the replica that has most.
+    fn of(cluster: &Cluster, name: &TopicPartition) -> Option<Extent> {
+        let view = cluster.recorder().view();
+        let partition = view.partitions.get(name)?;
+        let (broker, replica) = partition.replicas.iter().max_by_key(|(_, replica)| replica.end())?;
+        let mut segments = cluster.segment_sizes(*broker, name);
+        segments.retain(|(base, _)| *base >= partition.compacted_before);
+        let start = segments.iter().map(|(base, _)| *base).min()?;
+        Some(Extent { start, end: replica.end(), bytes: segments.iter().map(|(_, size)| size).sum() })
+    }
+
+    /// Of what was appended since an `earlier` extent, because older records may have other sizes; otherwise of all.
+    fn bytes_per_thousand(self, earlier: Option<&Extent>) -> Option<u64> {
+        let earlier =
+            earlier.filter(|it| it.start == self.start && it.end < self.end && it.bytes < self.bytes);
+        let (from, before) = earlier.map_or((self.start, 0), |it| (it.end, it.bytes));
+        ((self.bytes - before) * 1_000).checked_div(u64::try_from(self.end.since(from)).ok()?)
+    }
 }

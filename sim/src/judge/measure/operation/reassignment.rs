@@ -1,5 +1,8 @@
 //! What a reassignment moved, whether it can finish under the load, and what it would take with the data that is already there.
 
+use std::collections::BTreeSet;
+
+use tribunal_engine::id::NodeId;
 use tribunal_engine::time::Duration;
 use tribunal_results::artifact::{Extrapolation, Obstacle, ObstacleKind, Operation, OperationEnd};
 use tribunal_results::{Cause, Explanation, format};
@@ -7,7 +10,6 @@ use tribunal_scenario::plan::THROTTLED_RATES;
 
 use super::capacity::{Capacity, Limit, Usage};
 use super::{Firing, nanos, obstacle};
-use crate::evidence::fault::FaultTarget;
 use crate::evidence::operation::Transfer;
 use crate::evidence::view::ClusterEventKind;
 
@@ -34,15 +36,14 @@ pub(super) fn complete(firing: Firing<'_>, transfer: &Transfer, operation: Opera
     let was_started = |id| {
         run.view.cluster_events.iter().any(|it| it.what == ClusterEventKind::Started && it.node == Some(id))
     };
+    let brokers: BTreeSet<NodeId> = transfer.copies.iter().map(|copy| copy.broker).collect();
+    if let Some(id) = brokers.into_iter().find(|id| !was_started(*id)) {
+        let text = format!("{name} did not finish, because broker {id} was never added");
+        let obstacle = Some(obstacle(ObstacleKind::Undecided, text, ""));
+        return Operation { end: OperationEnd::Unfinished, obstacle, ..operation };
+    }
     let end = match fault.ended.zip(transfer.load_ended) {
         Some((ended, load_ended)) if ended <= load_ended => OperationEnd::UnderLoad,
-        _ if let Some(id) =
-            fault.targets.iter().filter_map(FaultTarget::broker).find(|id| !was_started(*id)) =>
-        {
-            let text = format!("{name} did not finish, because broker {id} was never added");
-            let obstacle = Some(obstacle(ObstacleKind::Undecided, text, ""));
-            return Operation { end: OperationEnd::Unfinished, obstacle, ..operation };
-        }
         Some((ended, load_ended)) => OperationEnd::AfterLoad(nanos(ended.since(load_ended))),
         None => OperationEnd::Unfinished,
     };

@@ -97,6 +97,7 @@ tested! {
     investigate: "docs/investigate.md",
     lessons: "docs/lessons.md",
     mirror: "docs/mirror.md",
+    rehearse: "docs/rehearse.md",
     serve: "docs/serve.md",
     settings_files: "docs/settings-files.md",
     streams: "docs/streams.md",
