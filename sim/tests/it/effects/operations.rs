@@ -154,7 +154,7 @@ fn a_move_that_is_only_long_keeps_its_check_mark_but_decides_no_upper_bound() {
     long.says(Word::Held, &["had not finished when the load ended"]);
     let statuses: Vec<_> = long.artifact.expectations.iter().map(|it| it.status).collect();
     assert_eq!(statuses, [ExpectationStatus::Inconclusive, ExpectationStatus::Met]);
-    throttled(12, "50kB/s", "").says(Word::Undecided, &["it is unknown whether reassignment op can finish"]);
+    throttled(12, "50kB/s", "").says(Word::Undecided, &["It is unknown whether reassignment op can finish"]);
 }
 
 #[test]
