@@ -1,16 +1,19 @@
-//! An admin client: create topics, describe topics and the cluster, list offsets; in `changes`, `groups` and `questions` all
-//! the rest.
+//! An admin client: create topics, describe topics and the cluster, list offsets; in `changes`, `groups`, `questions` and
+//! `survey` all the rest.
 //!
 //! Each call is tried for a minute (`default.api.timeout.ms`) with a metadata refresh between two attempts.
 
 mod changes;
 mod groups;
 mod questions;
+mod survey;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
+
+pub use survey::{GroupDescription, MemberDescription};
 
 use super::Bootstrap;
 use super::cluster::{Cluster, ClusterConfig};

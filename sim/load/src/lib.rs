@@ -1,4 +1,5 @@
-//! Runs the load of a scenario against a real Kafka cluster, and judges what its clients see: `tribunal bench`.
+//! Runs the load of a scenario against a real Kafka cluster, and judges what its clients see: `tribunal bench`. [`survey`] goes the
+//! other way, from a cluster to a scenario.
 //!
 //! ```text
 //! plan -> workload -> run: clients, faults, probes, final read -> verify -> result -> a campaign, as of simulated runs
@@ -18,6 +19,7 @@ pub mod real;
 mod result;
 mod run;
 mod search;
+pub mod survey;
 #[cfg(test)]
 mod tests;
 mod timing;
@@ -33,6 +35,16 @@ pub use host::Access;
 pub use run::Progress;
 pub use tribunal_sim::campaign::search::Bound;
 pub use workload::{Style, set_duration};
+
+/// Names in one line.
+const LISTED_MAX: usize = 6;
+
+fn in_short(names: impl Iterator<Item = String>) -> String {
+    let all: Vec<String> = names.collect();
+    let more =
+        if all.len() > LISTED_MAX { format!(" and {} more", all.len() - LISTED_MAX) } else { String::new() };
+    all[..all.len().min(LISTED_MAX)].join(", ") + &more
+}
 
 /// A duration as the artifact has it.
 fn nanos(time: std::time::Duration) -> u64 {

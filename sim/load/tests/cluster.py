@@ -114,29 +114,32 @@ def free_ports(count):
 
 
 class Cluster(Observer):
-    def __init__(self):
-        self.folder, ports = Path(os.environ["NODES"]), free_ports(6)
-        brokers, controllers = ({node: f"127.0.0.1:{ports.pop()}" for node in NODES} for _ in range(2))
-        for node in NODES:
+    def __init__(self, folder=None, nodes=None):
+        """`nodes` has further settings by node id. With `sasl.enabled.mechanisms`, a node also listens at its entry of `logins`."""
+        self.nodes = nodes or {node: {} for node in NODES}
+        self.folder, ports = folder or Path(os.environ["NODES"]), free_ports(3 * len(self.nodes))
+        brokers, controllers, self.logins = ({node: f"127.0.0.1:{ports.pop()}" for node in self.nodes} for _ in range(3))
+        for node, more in self.nodes.items():
+            login = f",SASL_PLAINTEXT://{self.logins[node]}" if "sasl.enabled.mechanisms" in more else ""
             file = self.folder / f"{node}.properties"
             own = {
                 "node.id": node,
                 "log.dirs": self.folder / str(node),
-                "listeners": f"PLAINTEXT://{brokers[node]},CONTROLLER://{controllers[node]}",
+                "listeners": f"PLAINTEXT://{brokers[node]},CONTROLLER://{controllers[node]}{login}",
                 "controller.quorum.voters": ",".join(f"{voter}@{address}" for voter, address in controllers.items()),
             }
-            file.write_text("".join(f"{name}={value}\n" for name, value in (SETTINGS | own).items()))
+            file.write_text("".join(f"{name}={value}\n" for name, value in (SETTINGS | own | more).items()))
             command = [TRIBUNAL, "serve", "--node", node, "--config", file, "--cluster-id", CLUSTER_ID]
             if IS_KAFKA:
                 subprocess.run([*JAVA, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", file], check=True, capture_output=True)
                 command = [*JAVA, "kafka.Kafka", file]
             (self.folder / f"{node}.command").write_text("".join(f"{word}\n" for word in command))
-        self.do("start", *NODES)
+        self.do("start", *self.nodes)
         self.brokers = brokers
         super().__init__(",".join(brokers.values()))
 
     def running(self):
-        return [node for node in NODES if (self.folder / f"{node}.pid").exists()]
+        return [node for node in self.nodes if (self.folder / f"{node}.pid").exists()]
 
     def alive(self):
         return ",".join(self.brokers[node] for node in self.running())
@@ -148,9 +151,9 @@ class Cluster(Observer):
         subprocess.run(self.command(action, *nodes), check=True)
 
     def heal(self):
-        self.do("start", *NODES)
-        self.do("resume", *NODES)
-        wait_for("three brokers", lambda: len(self.metadata().brokers) == len(NODES))
+        self.do("start", *self.nodes)
+        self.do("resume", *self.nodes)
+        wait_for("three brokers", lambda: len(self.metadata().brokers) == len(self.nodes))
 
     def set_quota(self, client, *bytes_per_second):
         subprocess.run([*JAVA, HERE / "Quota.java", self.bootstrap, client, *map(str, bytes_per_second)], check=True, capture_output=True, timeout=120)

@@ -261,8 +261,8 @@ impl<'a> Sink<'a> {
         // The messages about the copies of a table differ in their names.
         let around = self.repeated.range(..=Span { start, end: usize::MAX }).next_back();
         let is_repeated = around.is_some_and(|around| end <= around.end);
-        let what = if is_repeated { &diagnostic.label } else { &diagnostic.message };
-        if self.known.insert((diagnostic.span, diagnostic.code, what.clone())) {
+        let mut is_new = |what: &String| self.known.insert((diagnostic.span, diagnostic.code, what.clone()));
+        if is_new(&diagnostic.message) && (!is_repeated || is_new(&format!("label {}", diagnostic.label))) {
             self.problems.push((problem.code, diagnostic));
         }
     }

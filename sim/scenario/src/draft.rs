@@ -221,7 +221,9 @@ fn restate(table: &mut Table, path: &Path<'_>, plan: &Plan) {
     table.extend(commit.map(|(name, _)| ("commit".to_owned(), Value::from(*name))));
 }
 
-fn config(properties: &Properties) -> Value {
+/// Settings as the value of `config`.
+#[must_use]
+pub fn config(properties: &Properties) -> Value {
     let typed = |text: &str| match (text.parse::<i64>(), text.parse::<bool>()) {
         (Ok(number), _) if number.to_string() == text => number.into(),
         (_, Ok(flag)) => flag.into(),

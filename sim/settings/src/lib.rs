@@ -26,6 +26,7 @@ pub use beside::incomplete;
 use detect::{BYTE_ORDER_MARK, Form};
 pub use detect::{decode, ignored_by_java};
 pub use form::prefixed::translate;
+pub use form::topic::Topic as TopicDescription;
 pub use form::{connect, librdkafka, streams};
 use reader::Reader;
 pub use reader::{Assumed, Assumption, Entry, Reading, Remark, RemarkKind};
@@ -71,6 +72,16 @@ pub fn read(source: Source<'_>, scope: Scope) -> Reading {
         Form::Foreign(foreign) => reader.invalid(foreign.problem()),
     }
     reader.finish()
+}
+
+/// Every topic in the output of `kafka-topics --describe`; none for a source of another form.
+#[must_use]
+pub fn read_topics(source: Source<'_>) -> Vec<TopicDescription> {
+    let text = source.text.trim_start_matches(BYTE_ORDER_MARK);
+    match Form::of(source.file, text) {
+        Form::Describe => form::describe::topics(text),
+        _ => Vec::new(),
+    }
 }
 
 /// The settings in the properties of a Kafka Connect worker or connector, as they are written.

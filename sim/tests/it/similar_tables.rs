@@ -164,6 +164,8 @@ fn a_problem_is_said_once_where_it_is_written() {
             "`except` cannot take",
         ),
     ];
+    let strict = SETS.replace("replication = 3", "replication = 3, config.min.insync.replicas = 3");
+    assert_eq!(parse("t.toml", &format!("{HEAD}{strict}")).expect("a scenario").1.len(), 1, "one warning");
     for (tables, at, message) in cases {
         let found = problems(&tables);
         assert!(matches!(&found[..], [one] if one.0 == at && one.1.contains(message)), "{tables}\n{found:?}");

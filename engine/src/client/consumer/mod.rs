@@ -36,6 +36,7 @@ pub use self::assignment::Position;
 pub use self::event::ConsumerEvent;
 use self::fetcher::InFlight;
 use self::group::Group;
+pub(super) use self::group::Subscription;
 pub use self::group::{Callback, GroupMetadata, Offsets, RebalanceListener, SubscribeError};
 use self::sessions::Sessions;
 use super::Bootstrap;

@@ -5,6 +5,7 @@ mod hooks;
 mod machine;
 mod prepare;
 mod session;
+mod survey;
 
 pub use created::{Leftovers, clean};
 pub use hooks::HookFile;

@@ -22,13 +22,11 @@ use crate::client::Pausable;
 use crate::host::Access;
 use crate::value::HEAD_BYTES;
 use crate::workload::{Style, Workload, unsupported};
-use crate::{faults, size, topics};
+use crate::{faults, in_short, size, topics};
 
 const CONNECT_MAX: Duration = Duration::from_secs(15);
 /// Without `--warm-up`, it is a tenth of the load, and at most this.
 const WARM_UP_MAX: Duration = Duration::from_secs(30);
-/// Names in one line of the plan.
-const LISTED_MAX: usize = 6;
 
 /// A cluster that has answered.
 pub struct Cluster {
@@ -124,13 +122,6 @@ pub struct Prepared {
     pub id: String,
     /// The commands of the hooks that can run.
     hooks: BTreeSet<String>,
-}
-
-fn in_short(names: impl Iterator<Item = String>) -> String {
-    let all: Vec<String> = names.collect();
-    let more =
-        if all.len() > LISTED_MAX { format!(" and {} more", all.len() - LISTED_MAX) } else { String::new() };
-    all[..all.len().min(LISTED_MAX)].join(", ") + &more
 }
 
 impl Prepared {

@@ -18,7 +18,7 @@ enum Line<'t> {
     /// `Topic: orders  PartitionCount: 3  ReplicationFactor: 3  Configs: a=1,b=2`
     Topic { name: &'t str, partitions: &'t str, replicas: &'t str, settings: &'t str },
     /// `Topic: orders  Partition: 0  Leader: 1  Replicas: 1,2,3  Isr: 1,2,3`
-    Partition { topic: &'t str, index: &'t str, replicas: &'t str },
+    Partition { topic: &'t str, index: &'t str, replicas: &'t str, leaving: &'t str },
     /// `Dynamic configs for topic orders are:`. Older releases put the settings on the same line.
     Header { scope: Scope, name: &'t str, settings: &'t str },
     /// `a=1 sensitive=false synonyms={...}`
@@ -35,6 +35,7 @@ impl<'t> Line<'t> {
                 topic: field("Topic:")?,
                 index: field("Partition:")?,
                 replicas: field("Replicas:")?,
+                leaving: field("Removing Replicas:").unwrap_or_default(),
             });
         }
         if line.starts_with("Topic:") {
@@ -84,8 +85,8 @@ fn listed(settings: &str, line: usize) -> Vec<Entry> {
     entries
 }
 
-pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
-    let scope = reader.scope;
+/// The topics and brokers of a text, for somebody who reads the settings of `scope`.
+fn parse(text: &str, scope: Scope) -> BTreeMap<(Scope, &str), Topic> {
     // Settings that were copied without their header are for whatever is asked.
     let mut current = (scope, "");
     let mut found: BTreeMap<(Scope, &str), Topic> = BTreeMap::new();
@@ -100,11 +101,13 @@ pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
                 (None, listed(settings, line))
             }
             Some(Line::Setting { name, value }) => (None, vec![Entry::new(name, value, line)]),
-            Some(Line::Partition { topic, index, replicas }) => {
+            Some(Line::Partition { topic, index, replicas, leaving }) => {
                 let ids: Option<Vec<i32>> = replicas.split(',').map(|id| id.parse().ok()).collect();
                 if let Some((topic, ids)) = found.get_mut(&(Scope::Topic, topic)).zip(ids)
                     && index.parse() == Ok(topic.placement.len())
                 {
+                    let index = topic.placement.len();
+                    topic.leaving.extend(leaving.split(',').filter_map(|id| Some((index, id.parse().ok()?))));
                     topic.placement.push(ids);
                 }
                 continue;
@@ -128,6 +131,17 @@ pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
         };
         one.entries.extend(entries.into_iter().filter(is_set));
     }
+    found
+}
+
+/// Every topic whose partitions are described.
+pub(crate) fn topics(text: &str) -> Vec<Topic> {
+    parse(text, Scope::Topic).into_values().filter(|one| one.partitions.is_some()).collect()
+}
+
+pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
+    let scope = reader.scope;
+    let mut found = parse(text, scope);
     if found.keys().any(|(of, _)| *of == Scope::Topic) {
         reader.expected =
             Some("it describes a topic: pass it with --topic, or name it in [topic.NAME]".to_owned());

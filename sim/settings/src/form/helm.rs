@@ -139,6 +139,7 @@ fn topics(values: &Node) -> Vec<Topic> {
             name: node.text_at("name")?.to_owned(),
             line: node.line,
             placement: Vec::new(),
+            leaving: Vec::new(),
             partitions: or_common("partitions", "provisioning/numPartitions", "partitions"),
             // The chart's own default is one replica.
             replicas: or_common("replicationFactor", "provisioning/replicationFactor", "replication.factor")

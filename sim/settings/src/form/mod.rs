@@ -17,7 +17,7 @@ mod smallrye;
 pub(crate) mod spring;
 pub mod streams;
 mod strimzi;
-mod topic;
+pub(crate) mod topic;
 
 use crate::names::is_client;
 use crate::reader::Reader;

@@ -89,6 +89,7 @@ pub(super) fn read(reader: &mut Reader<'_>, documents: &[Node]) {
             let topics = of_kind("KafkaTopic").map(|resource| Topic {
                 name: resource.text_at("spec/topicName").unwrap_or(name(resource)).to_owned(),
                 placement: Vec::new(),
+                leaving: Vec::new(),
                 line: resource.line,
                 partitions: resource.entry("spec/partitions", "partitions"),
                 replicas: resource.entry("spec/replicas", "replication.factor"),

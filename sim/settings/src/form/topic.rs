@@ -3,14 +3,23 @@
 use crate::Entry;
 use crate::reader::Reader;
 
-#[derive(Default)]
-pub(super) struct Topic {
-    pub(super) name: String,
-    pub(super) line: usize,
-    pub(super) partitions: Option<Entry>,
-    pub(super) replicas: Option<Entry>,
-    pub(super) placement: Vec<Vec<i32>>,
-    pub(super) entries: Vec<Entry>,
+/// What a file says about one topic.
+#[derive(Debug, Default)]
+pub struct Topic {
+    /// Its name.
+    pub name: String,
+    /// Its first line, from 1.
+    pub line: usize,
+    /// The number of its partitions.
+    pub partitions: Option<Entry>,
+    /// Its replication factor.
+    pub replicas: Option<Entry>,
+    /// The broker ids of the replicas of its first partitions.
+    pub placement: Vec<Vec<i32>>,
+    /// The partition and the broker of each replica that a reassignment is removing.
+    pub leaving: Vec<(usize, i32)>,
+    /// Its settings.
+    pub entries: Vec<Entry>,
 }
 
 /// Reads the chosen topic, or else the first that is not internal.

@@ -79,11 +79,14 @@ pub(super) fn check_new(path: &Path) -> io::Result<()> {
 pub(super) fn put_new(path: &Path, text: &str) -> io::Result<()> {
     let written = fs::File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
     written.map_err(|error| match error.kind() {
-        io::ErrorKind::AlreadyExists => {
-            io::Error::other(format!("{} already exists; choose another name", path.display()))
-        }
+        io::ErrorKind::AlreadyExists => already_exists(path),
         _ => named(path, &error),
     })
+}
+
+/// The error of [`put_new`] for a file that is there.
+pub(super) fn already_exists(path: &Path) -> io::Error {
+    io::Error::other(format!("{} already exists; choose another name", path.display()))
 }
 
 /// An error that names its file.

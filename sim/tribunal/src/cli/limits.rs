@@ -100,6 +100,11 @@ pub(super) fn all() -> Vec<Limit> {
             "Size of a settings file for `trial`, `new`, `serve`, `connect` or `mirror`",
             &FileLimit::SETTINGS.size(),
         ),
+        limit(
+            "Topics, and groups, that `new` and `trial` take from a cluster",
+            &tribunal_scenario::limits::COPIES_MAX,
+        ),
+        limit("Time for which they watch its offsets", &show(super::survey::WATCH_MAX)),
         limit("Nesting depth of a YAML file", &tribunal_settings::yaml::YAML_DEPTH_MAX),
         limit(
             "Size to which the aliases of a YAML file expand",

@@ -6,6 +6,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "no run reaches the command line")]
 
+mod access;
 mod alerts;
 mod application;
 mod bench;
@@ -49,6 +50,7 @@ mod shard_set;
 mod shrink;
 mod starter;
 mod style;
+mod survey;
 mod swarm;
 mod table;
 mod text;

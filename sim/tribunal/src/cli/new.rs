@@ -4,10 +4,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use tribunal_load::survey::Survey;
 use tribunal_scenario::Diagnostics;
 use tribunal_sim::campaign::verdict::Exit;
 
-use super::starter::{FORMS, Files, starter};
+use super::starter::{FORMS, Files, Starter, starter};
+use super::style::hanging;
+use super::survey::Source;
 use super::warnings::is_idle;
 use super::{Loaded, Streams, files, run};
 
@@ -20,6 +23,7 @@ pub(super) const TRIAL: &str = "trial";
 Examples:
   tribunal new my-trial
   tribunal new payments --broker server.properties --producer producer.properties
+  tribunal new production --bootstrap kafka:9093 --client client.properties
 
 {FORMS}
 
@@ -30,6 +34,8 @@ pub(super) struct NewArguments {
     name: String,
     #[command(flatten)]
     settings: Files,
+    #[command(flatten)]
+    cluster: Source,
 }
 
 /// The arguments of `tribunal trial`.
@@ -39,15 +45,18 @@ Examples:
   tribunal trial --broker server.properties --producer producer.properties --consumer consumer.properties
   tribunal trial --broker docker-compose.yml --producer application.yml --consumer application.yml
   tribunal trial --topic topics.yaml#orders --seeds 1..100
+  tribunal trial --bootstrap localhost:9092
 
 {FORMS}
 
 Other settings have Kafka's defaults. The cluster has three brokers, or more if a replication factor needs them. It goes
 through a leader crash, a rolling restart, a power failure of a leader, a network partition and a consumer crash.
-`tribunal new` writes the same scenario to a file that you can edit."))]
+With --bootstrap, it is a copy of that cluster. `tribunal new` writes the same scenario to a file that you can edit."))]
 pub(super) struct TrialArguments {
     #[command(flatten)]
     settings: Files,
+    #[command(flatten)]
+    cluster: Source,
     #[command(flatten)]
     how: run::How,
 }
@@ -57,11 +66,16 @@ pub(super) fn new(arguments: &NewArguments, streams: &mut Streams<'_>) -> io::Re
     let name = arguments.name.strip_suffix(".toml").unwrap_or(&arguments.name);
     let path = PathBuf::from(format!("{name}.toml"));
     let folder = path.parent().unwrap_or(Path::new(""));
-    let text = match starter(&files::stem(&path.to_string_lossy()), &arguments.settings, folder) {
-        Ok(starter) => starter.text,
+    if path.exists() {
+        return Err(files::already_exists(&path));
+    }
+    let survey = arguments.cluster.read(&|topic| arguments.settings.chooses(topic), streams)?;
+    let starter = match starter(&files::stem(&path.to_string_lossy()), &arguments.settings, survey, folder) {
+        Ok(starter) => starter,
         Err(problem) => return super::refuse(streams, &problem),
     };
-    files::put_new(&path, &text)?;
+    files::put_new(&path, &starter.text)?;
+    write!(streams.out, "{}", summary(&starter, streams.style.width))?;
     let file = tribunal_sim::judge::exhibit::quoted(&path.to_string_lossy());
     writeln!(
         streams.out,
@@ -71,15 +85,35 @@ pub(super) fn new(arguments: &NewArguments, streams: &mut Streams<'_>) -> io::Re
     Ok(if super::load(&path, streams)?.is_some() { Exit::Met } else { Exit::Usage })
 }
 
-/// Runs the scenario that `new` would write.
-pub(super) fn trial(arguments: &TrialArguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
-    let Some((loaded, assumed)) = read(&arguments.settings, streams)? else { return Ok(Exit::Usage) };
-    run::loaded(&arguments.how, &loaded, vec![format!("the trial assumes {}", assumed.join(", "))], streams)
+/// What the copy of a cluster has, and all that it assumes: a headline names only the first few.
+fn summary(starter: &Starter, width: usize) -> String {
+    let Some(copied) = &starter.copied else { return String::new() };
+    let assumed =
+        starter.assumed.iter().map(|what| format!("  {}\n", hanging(what, 4, width.saturating_sub(2))));
+    format!("The scenario has {copied}. It assumes:\n{}\n", assumed.collect::<String>())
 }
 
-/// That scenario, and what it assumes. Errors in the files go to stderr.
-pub(super) fn read(files: &Files, streams: &mut Streams<'_>) -> io::Result<Option<(Loaded, Vec<String>)>> {
-    let starter = match starter(TRIAL, files, Path::new("")) {
+/// Runs the scenario that `new` would write.
+pub(super) fn trial(arguments: &TrialArguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
+    let survey = arguments.cluster.read(&|topic| arguments.settings.chooses(topic), streams)?;
+    let Some((loaded, starter)) = read(&arguments.settings, survey, streams)? else { return Ok(Exit::Usage) };
+    let mut notes = Vec::new();
+    if starter.copied.is_some() {
+        write!(streams.err, "{}", summary(&starter, streams.err_style.width))?;
+        arguments.how.announce(&loaded, streams)?;
+    } else {
+        notes.push(format!("the trial assumes {}", starter.assumed.join(", ")));
+    }
+    run::loaded(&arguments.how, &loaded, notes, streams)
+}
+
+/// That scenario. Errors in the files go to stderr.
+pub(super) fn read(
+    files: &Files,
+    survey: Option<Survey>,
+    streams: &mut Streams<'_>,
+) -> io::Result<Option<(Loaded, Starter)>> {
+    let starter = match starter(TRIAL, files, survey, Path::new("")) {
         Ok(starter) => starter,
         Err(problem) => return super::refuse(streams, &problem).map(|_| None),
     };
@@ -87,7 +121,7 @@ pub(super) fn read(files: &Files, streams: &mut Streams<'_>) -> io::Result<Optio
         problems.problems.retain(|problem| !is_idle(problem));
         problems
     });
-    Ok(super::valid(loaded, streams)?.map(|loaded| (loaded, starter.assumed)))
+    Ok(super::valid(loaded, streams)?.map(|loaded| (loaded, starter)))
 }
 
 fn loaded(text: &str) -> Result<Loaded, Diagnostics> {

@@ -80,6 +80,17 @@ pub(super) struct How {
 }
 
 impl How {
+    /// Says what the runs will take. What is wrong with the command line is said when they start.
+    pub(super) fn announce(&self, loaded: &Loaded, streams: &mut Streams<'_>) -> io::Result<()> {
+        let Ok((scenario, _)) = self.at.apply(loaded.clone()) else { return Ok(()) };
+        let Ok(options) = options(self, &scenario) else { return Ok(()) };
+        writeln!(streams.err, "Estimate: {}.", Cost::of(&scenario, &options))?;
+        match Cost::proposal(&scenario, &options).filter(|_| !scenario.is_scaled()) {
+            Some((scale, cost)) => writeln!(streams.err, "With --scale {scale}: {cost}."),
+            None => Ok(()),
+        }
+    }
+
     /// The scenario with the version, the scale and the network of the command line. Problems go to stderr.
     fn apply(&self, loaded: Loaded, streams: &mut Streams<'_>) -> io::Result<Option<Loaded>> {
         let again = |version| parse(&loaded.0.file_name, &with_kafka(&loaded.0.source, version));

@@ -5,9 +5,11 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
+use regex_lite::Regex;
 use tribunal_engine::config::text::Text;
 use tribunal_engine::config::{Scope, kafka, key};
 use tribunal_engine::driver::real::FileLimit;
+use tribunal_load::survey::{MoreKeys, Survey, Tables};
 use tribunal_settings::{Reading, RemarkKind, Source};
 
 use super::placement::Placement;
@@ -20,6 +22,10 @@ const THREE: u8 = 3;
 /// The most brokers that the scenario gets: each lengthens the rolling restart.
 const BROKERS_MAX: u8 = 9;
 
+/// What the faults and the comments of a scenario take at most.
+const FRAME_BYTES: usize = 16 << 10;
+const FAULTS: &str = include_str!("new_faults.toml");
+
 /// The table of the application whose settings `--streams` has.
 const STREAM: &str = "counter";
 
@@ -28,7 +34,7 @@ pub(super) const FORMS: &str = "\
 A file can be Java properties, librdkafka settings, a Java log with `ProducerConfig values:`, a Spring Boot or Quarkus
 application.yml or .properties, .NET's appsettings.json, a Docker Compose or .env file, Helm values, a Strimzi Kafka or
 KafkaTopic, or the output of kafka-topics or kafka-configs --describe. If it has several services, channels, topics or
-profiles, FILE#NAME chooses one.";
+profiles, FILE#NAME chooses one. Without that, kafka-topics --describe gives all its topics.";
 
 /// Files that Kafka and its clients are started with.
 #[derive(Args, Clone, Default, Debug)]
@@ -54,12 +60,39 @@ pub(super) struct Files {
     /// The rack or zone of each broker, by ascending id: a,b,c. A shorter list repeats. Each rack then fails in turn
     #[arg(long, value_name = "RACKS", value_delimiter = ',', value_parser = rack)]
     racks: Vec<String>,
+    /// Of a cluster, or of the output of kafka-topics, only the topics whose whole name matches this regular expression
+    #[arg(long, value_name = "PATTERN", value_parser = pattern)]
+    topics: Option<Regex>,
+    /// Whether only the first topic of a file is wanted.
+    #[arg(skip)]
+    is_for_one_topic: bool,
 }
 
 impl Files {
     /// Only the files of brokers, a topic, producers and consumers, in this order.
     pub(super) fn of([broker, topic, producer, consumer]: [Option<PathBuf>; 4]) -> Files {
-        Files { broker, topic, producer, consumer, ..Files::default() }
+        Files { broker, topic, producer, consumer, is_for_one_topic: true, ..Files::default() }
+    }
+
+    /// Whether `--topics` takes this one.
+    pub(super) fn chooses(&self, topic: &str) -> bool {
+        self.topics.as_ref().is_none_or(|pattern| pattern.is_match(topic))
+    }
+
+    /// The cluster that a file describes, if it has several topics and none is chosen.
+    fn survey(&self, topic: Option<&File>) -> Result<Option<Survey>, String> {
+        let wants_all = !self.is_for_one_topic && self.streams.is_none() && self.worker.is_none();
+        let file = topic.filter(|file| wants_all && file.choice.is_empty());
+        match file.map(|file| (file, tribunal_settings::read_topics(file.source()))) {
+            Some((file, topics)) if topics.len() > usize::from(self.topics.is_none()) => {
+                let survey = Survey::of_description(topics, &self.racks, &|topic| self.chooses(topic));
+                survey.map(Some).map_err(|why| format!("{}: {why}", file.name))
+            }
+            _ if self.topics.is_some() => {
+                Err("--topics needs --bootstrap, or the output of kafka-topics --describe, and excludes --streams and --worker".to_owned())
+            }
+            _ => Ok(None),
+        }
     }
 
     /// Whether they have settings of brokers, and of a topic. One file can have both.
@@ -69,6 +102,10 @@ impl Files {
         let (broker, topic) = broker_and_topic(open(&self.broker)?, open(&self.topic)?);
         Ok((broker.is_some(), topic.is_some()))
     }
+}
+
+fn pattern(text: &str) -> Result<Regex, regex_lite::Error> {
+    Regex::new(text).and_then(|_| Regex::new(&format!("^(?:{text})$")))
 }
 
 fn rack(name: &str) -> Result<String, &'static str> {
@@ -131,10 +168,17 @@ pub(super) struct Starter {
     pub(super) text: String,
     /// What it has that the files do not say: `3 brokers`.
     pub(super) assumed: Vec<String>,
+    /// What it has of a whole cluster, if it is the copy of one: `3 brokers, 20 topics and 4 groups`.
+    pub(super) copied: Option<String>,
 }
 
-/// The scenario `name`, whose file is in `folder`.
-pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starter, String> {
+/// The scenario `name`, whose file is in `folder`. `survey` is that of `--bootstrap`.
+pub(super) fn starter(
+    name: &str,
+    files: &Files,
+    survey: Option<Survey>,
+    folder: &Path,
+) -> Result<Starter, String> {
     let open = |path: &Option<PathBuf>| path.as_deref().map(|path| File::open(path, folder)).transpose();
     let (broker, topic) = broker_and_topic(open(&files.broker)?, open(&files.topic)?);
     let (producer, consumer) = (open(&files.producer)?, open(&files.consumer)?);
@@ -146,6 +190,16 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
     let read = |file: &Option<File>, scope| file.as_ref().map(|file| file.read(scope)).unwrap_or_default();
     let (of_broker, of_topic, of_consumer) =
         (read(&broker, Scope::Broker), read(&topic, Scope::Topic), read(&consumer, Scope::Consumer));
+    let line = |file: &Option<File>| file.as_ref().map(File::line).unwrap_or_default();
+    if let Some(survey) = survey.map_or_else(|| files.survey(topic.as_ref()), |survey| Ok(Some(survey)))? {
+        let more = MoreKeys {
+            cluster: line(&broker),
+            producer: line(&producer),
+            consumer: format!("{}{}", commit_line(&of_consumer), line(&consumer)),
+            has_consumer_settings: consumer.is_some(),
+        };
+        return of_cluster(name, &survey, &more, &of_broker);
+    }
     let racks = u8::try_from(files.racks.len()).ok().filter(|racks| *racks <= BROKERS_MAX);
     let racks = racks
         .ok_or_else(|| format!("--racks takes at most {BROKERS_MAX} entries; a shorter list repeats"))?;
@@ -155,7 +209,6 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
     } else {
         format!("racks = {}\n", toml::Value::from(files.racks.clone()))
     };
-    let line = |file: &Option<File>| file.as_ref().map(File::line).unwrap_or_default();
     let topic_name = of_topic.topic.as_deref().filter(|name| is_plain(name)).unwrap_or("orders");
     let group = of_consumer
         .value("group.id")
@@ -169,15 +222,21 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
         ("name", toml::Value::from(name).to_string()),
         ("brokers", shape.brokers.to_string()),
         ("topic", topic_name.to_owned()),
-        ("table", table.to_owned()),
-        ("reader", if table == "stream" { STREAM } else { group }.to_owned()),
         ("cluster-keys", format!("{racks}{}{}", line(&broker), shape.assumed_replication())),
         ("topic-keys", format!("{}{}", shape.keys, line(&topic))),
         ("producer-file", line(&producer)),
         ("reader-keys", readers),
     ];
-    values.extend(faults(&shape, topic_name, &files.racks, restart_seconds(&of_broker)));
-    let mut text = filled(include_str!("new.toml"), &values);
+    let aim = Aim {
+        brokers: shape.brokers.into(),
+        racks: &files.racks,
+        topic: topic_name,
+        has_followers: shape.replicas > 1,
+        is_busy: true,
+        reader: Some((table, if table == "stream" { STREAM } else { group })),
+    };
+    values.extend(faults(&aim, restart_seconds(&|name| of_broker.value(name))));
+    let mut text = filled(include_str!("new.toml"), &values) + &filled(FAULTS, &values);
     if let Some(worker) = open(&files.worker)? {
         values.extend([
             ("worker-file", worker.line()),
@@ -186,17 +245,53 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
         text += &filled(include_str!("new_connector.toml"), &values);
         shape.assumed.push("a connector that captures 20 changes a second".to_owned());
     }
-    Ok(Starter { text, assumed: shape.assumed })
+    Ok(Starter { text, assumed: shape.assumed, copied: None })
 }
 
-fn consumer_table(group: &str, topic: &str, given: &Reading, file: &str) -> String {
-    let commit = match (given.value("enable.auto.commit"), given.commits_early) {
+/// The copy of a cluster, with the same faults.
+fn of_cluster(name: &str, survey: &Survey, more: &MoreKeys, broker: &Reading) -> Result<Starter, String> {
+    let Tables { head, text, assumed, brokers, racks, topic, group } =
+        survey.tables(more, tribunal_scenario::FILE_MAX - FRAME_BYTES)?;
+    let aim = Aim {
+        brokers: brokers.len() as u64,
+        // The loss of the only rack is that of the cluster.
+        racks: if BTreeSet::from_iter(&racks).len() > 1 { &racks } else { &[] },
+        topic: &topic.name,
+        has_followers: topic.replication > 1,
+        is_busy: topic.rate >= topic.partitions as f64,
+        reader: group.as_deref().map(|group| ("consumer", group)),
+    };
+    let setting = |name: &str| survey.settings.get(name).map(String::as_str).or_else(|| broker.value(name));
+    let mut values = faults(&aim, restart_seconds(&setting));
+    values.extend([
+        ("name", toml::Value::from(name).to_string()),
+        ("topic", topic.name.clone()),
+        ("assumed-keys", head),
+        ("table-keys", text),
+    ]);
+    let counts = [(brokers.len(), "broker"), (survey.topics.len(), "topic"), (survey.groups.len(), "group")];
+    Ok(Starter {
+        text: filled(include_str!("new_cluster.toml"), &values) + &filled(FAULTS, &values),
+        assumed,
+        copied: Some(tribunal_results::format::listed(
+            counts.map(|(count, noun)| super::words::counted(count, noun)),
+        )),
+    })
+}
+
+/// The key `commit`, unless the consumer's settings have it.
+fn commit_line(given: &Reading) -> &'static str {
+    match (given.value("enable.auto.commit"), given.commits_early) {
         (Some(_), _) => "",
         (None, false) => "commit = \"auto\"    # Kafka's default: enable.auto.commit=true\n",
         (None, true) => {
             "commit = \"auto-async\"   # librdkafka's default: it can commit a record that is still being processed\n"
         }
-    };
+    }
+}
+
+fn consumer_table(group: &str, topic: &str, given: &Reading, file: &str) -> String {
+    let commit = commit_line(given);
     format!(
         "[consumer.{group}]\ntopics = [\"{topic}\"]\nmembers = 3        # consumers in the group\n{commit}{file}"
     )
@@ -294,21 +389,34 @@ impl Shape {
 
 /// How long it takes until a broker that is restarted is in sync again: it stops with its second heartbeat, and is let back in when
 /// its session is over. Never less than with the defaults.
-fn restart_seconds(broker: &Reading) -> u64 {
+fn restart_seconds<'a>(setting: &dyn Fn(&str) -> Option<&'a str>) -> u64 {
     let millis = |name| {
         let number = |text: &str| text.trim().parse::<u32>().ok();
         let default = key(Scope::Broker, name).and_then(|key| number(key.default));
-        u64::from(broker.value(name).and_then(number).or(default).unwrap_or_default())
+        u64::from(setting(name).and_then(number).or(default).unwrap_or_default())
     };
     let away = millis("broker.heartbeat.interval.ms") + millis("broker.session.timeout.ms");
     (away.div_ceil(1000) + 1).clamp(RESTART_SECONDS, RESTART_SECONDS_MAX)
 }
 
+/// What the faults are aimed at.
+struct Aim<'a> {
+    brokers: u64,
+    racks: &'a [String],
+    topic: &'a str,
+    has_followers: bool,
+    /// Whether each partition gets a record every second, so that a fault can wait for one.
+    is_busy: bool,
+    /// The kind and the name of a table with members.
+    reader: Option<(&'a str, &'a str)>,
+}
+
 /// The values for the faults. Every fault of a broker lasts `away` seconds: it outlasts the session, and is over before the next.
-fn faults(shape: &Shape, topic: &str, racks: &[String], away: u64) -> Vec<(&'static str, String)> {
+fn faults(aim: &Aim<'_>, away: u64) -> Vec<(&'static str, String)> {
+    let Aim { brokers, racks, topic, has_followers, is_busy, reader } = *aim;
     let first = 10;
     let restart = first + away + 4;
-    let power_loss = restart + u64::from(shape.brokers) * away + 1;
+    let power_loss = restart + brokers * away + 1;
     let cut = power_loss + away + 5;
     let consumer_crash = cut + away + 8;
     // Longer than a failover, which may take a whole request timeout, so that a bad placement stands out.
@@ -321,8 +429,7 @@ fn faults(shape: &Shape, topic: &str, racks: &[String], away: u64) -> Vec<(&'sta
         // The rack's brokers are in sync again before the next one fails.
         end += gone + away + 5;
     }
-    let has_followers = shape.replicas > 1;
-    let worst_moment = |seconds: u64, comment: &str| match has_followers {
+    let worst_moment = |seconds: u64, comment: &str| match has_followers && is_busy {
         true => format!("when = \"time >= {seconds}s and unreplicated({topic}/0) >= 1\"{comment}"),
         false => format!("at = \"{seconds}s\""),
     };
@@ -331,12 +438,17 @@ fn faults(shape: &Shape, topic: &str, racks: &[String], away: u64) -> Vec<(&'sta
         ("away", away),
         ("restart", restart),
         ("cut", cut),
-        ("consumer-crash", consumer_crash),
         ("worker-crash", consumer_crash + 3),
         ("database-crash", consumer_crash + 7),
         ("end", end),
     ];
+    let reader_crash = reader.map(|(table, name)| {
+        format!(
+            "\n[fault.{table}-crash]\nat = \"{consumer_crash}s\"\naction = \"crash\"\ntarget = \"any({table} {name})\"\nfor = \"2s\"\n"
+        )
+    });
     let others = [
+        ("reader-crash-keys", reader_crash.unwrap_or_default()),
         ("leader-crash", worst_moment(first, "   # the worst moment: a record is not yet replicated")),
         ("power-loss", worst_moment(power_loss, "")),
         ("followers", followers),

@@ -34,6 +34,7 @@ use uuid::Uuid;
 use self::lane::Lane;
 pub use self::listener::{Callback, RebalanceListener};
 use self::membership::{Identity, Machine, NO_GENERATION};
+pub(in crate::client) use self::protocol::Subscription;
 pub(super) use self::rebalance::Attention;
 use super::{ConsumerEvent, Position};
 use crate::client::backoff::Backoff;

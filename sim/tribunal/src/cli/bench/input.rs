@@ -4,17 +4,14 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-use tribunal_engine::client::Security;
-use tribunal_engine::driver::real::FileLimit;
 use tribunal_load::generated::{self, Driver, Generated, Overrides};
 use tribunal_load::real::{Cluster, Faults, HookFile, Options, Prepared};
 use tribunal_load::{Access, set_duration};
-use tribunal_results::format;
 use tribunal_scenario::Diagnostic;
 use tribunal_scenario::units::{self, SizeRange};
 
 use super::Arguments;
-use crate::cli::{Streams, files, outcome, select, warnings};
+use crate::cli::{Streams, access, files, outcome, select, warnings};
 
 /// The length of a step of a search.
 const STEP: Duration = Duration::from_secs(20);
@@ -76,38 +73,11 @@ pub(super) fn access(
     of_driver: &[(String, String)],
     notes: &mut Vec<String>,
 ) -> io::Result<Access> {
-    let servers =
-        arguments.bootstrap.split(',').map(|server| server.trim().parse()).collect::<Result<_, _>>();
-    let servers = servers.map_err(|error| io::Error::other(format!("--bootstrap: {error}")))?;
-    let (mut settings, file) = match &arguments.client {
-        Some(file) => {
-            (FileLimit::SETTINGS.read_settings(file).map_err(|error| files::named(file, &error))?, Some(file))
-        }
-        None => (of_driver.to_vec(), arguments.driver.as_ref()),
+    let settings = match &arguments.client {
+        Some(file) => access::of_file(file)?,
+        None => (of_driver.to_vec(), arguments.driver.as_deref()),
     };
-    let file = file.map(|file| file.display().to_string()).unwrap_or_default();
-    let client_id = settings.extract_if(.., |(name, _)| name == "client.id").last().map(|(_, id)| id);
-    let unused: Vec<String> = settings
-        .extract_if(.., |(name, _)| !tribunal_security::is_setting(name))
-        .map(|(name, _)| name)
-        .collect();
-    // What is no name of a setting can be a part of a secret.
-    let is_name = |name: &&String| {
-        name.contains('.') && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'.')
-    };
-    if unused.iter().any(|name| is_name(&name)) {
-        notes.push(format!(
-            "Only the settings of TLS and SASL and client.id are read from {file}, not {}.",
-            format::listed(unused.iter().filter(is_name))
-        ));
-    }
-    let security =
-        Security::new(settings).map_err(|problem| io::Error::other(format!("{file}: {problem}")))?;
-    Ok(Access {
-        servers,
-        security: security.into(),
-        client_id: client_id.unwrap_or_else(|| "tribunal-bench".to_owned()),
-    })
+    access::access(&arguments.bootstrap, settings, "tribunal-bench", notes)
 }
 
 /// Reads the files, and asks the cluster. `None` if the scenario has problems, which are shown.

@@ -54,7 +54,7 @@ impl OwnFiles {
             return Ok(Ok(None));
         }
         let files = Files::of(self.all());
-        let Some(((trial, warnings), _)) = new::read(&files, streams)? else { return Ok(Err(Invalid)) };
+        let Some(((trial, warnings), _)) = new::read(&files, None, streams)? else { return Ok(Err(Invalid)) };
         write!(streams.err, "{}", crate::cli::warnings::in_short(&trial, &warnings, streams.err_style))?;
         let described = files.describe_broker_and_topic().map_err(io::Error::other)?;
         Ok(Ok(self.taken_from(&trial, described)))
