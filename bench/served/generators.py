@@ -77,7 +77,7 @@ def tribunal(binary: str, setup: Setup, size: int, records: int) -> Cost:
             f'producer.flood = {{ topic = "flood", rate = "unlimited", value-size = "{size}B", config = {{ {config} }} }}\n'
         )
         # The byte budget ends the load. Without a warm-up, every record is timed.
-        limits = ["--max-bytes", str(records * (size + RECORD_OVERHEAD_BYTES)), "--warm-up", "0"]
+        limits = ["--max-bytes", str(records * (size + RECORD_OVERHEAD_BYTES)), "--warm-up", "0", "--no-simulation"]
         command = [binary, "bench", str(scenario), "--bootstrap", setup.bootstrap, *limits, "--out", f"{folder}/out", "--yes", "--json"]
         before = children_seconds()
         ended = subprocess.run(command, check=False, capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS)

@@ -104,7 +104,7 @@ fn machine(plan: &Plan, name: &str, seed: u64) -> StockHost {
     let cpu = CpuSettings {
         cost_per_request: Duration::from_nanos(plan.cluster.cpu.nanos_per_request),
         picoseconds_per_byte: plan.cluster.cpu.nanos_per_kib * 1000 / 1024,
-        slowdown: 1.0,
+        ..CpuSettings::default()
     };
     StockHost::new(name, HostSettings { cpu, ..HostSettings::default() }, seed)
 }

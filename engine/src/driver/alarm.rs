@@ -97,7 +97,7 @@ mod tests {
             poll_fn(move |_| if clock.now().mono < deadline { Poll::Pending } else { Poll::Ready(()) })
         }
 
-        async fn work(&self, _bytes: usize) {}
+        async fn work(&self, _work: crate::driver::Work) {}
     }
 
     impl Moved {

@@ -224,7 +224,7 @@ impl Ended {
 
     fn one_more(&self, inbox: &Mailbox<Mail>, token: DiskToken, outcome: DiskOutcome) {
         self.count.update(|count| count + 1);
-        inbox.send(Mail::Input { input: Input::Disk { token, outcome }, bytes: 0 });
+        inbox.send(Mail::Input { input: Input::Disk { token, outcome }, received: None });
         if let Some(waiting) = self.waiting.take() {
             waiting.wake();
         }

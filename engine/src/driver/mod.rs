@@ -35,7 +35,7 @@ pub use intercept::{Interception, Interceptor, Until};
 pub use limits::ConnectionLimits;
 pub use node::{Node, Observer};
 pub use peer::call_once;
-pub use platform::{Clock, Network, Platform, Spawner};
+pub use platform::{Clock, Network, Platform, Spawner, Work};
 pub use refusal::refuse;
 pub use security::ProcessSecurity;
 pub use shutdown::ShutdownSignal;

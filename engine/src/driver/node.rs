@@ -16,7 +16,7 @@ use super::intercept::Interceptor;
 use super::limits::{ConnectionLimits, Connections};
 use super::mailbox::Mailbox;
 use super::peer::{Outgoing, Peer, converse};
-use super::platform::{Clock, Network, Platform, Spawner};
+use super::platform::{Clock, Network, Platform, Spawner, Work};
 use super::preparing::Preparing;
 use super::shutdown::ShutdownSignal;
 use crate::event::Event;
@@ -84,8 +84,8 @@ pub trait Observer<M> {
     reason = "nearly every mail is an input, and a box for each would cost more"
 )]
 pub(super) enum Mail {
-    /// An input for the machine that arrived in `bytes` bytes; 0 for what did not come over the network.
-    Input { input: Input, bytes: usize },
+    /// An input for the machine, with its size and its time of arrival if it came over the network.
+    Input { input: Input, received: Option<(usize, Instant)> },
     /// The oldest request of a connection that waits for its preparation may be ready.
     Prepared { connection: ConnectionId },
     /// A login needs a credential.
@@ -182,10 +182,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         let mut is_open = true;
         let mut rest = Rest::default();
         while !self.machine.may_stop() {
-            let bytes = poll_fn(|context| self.next_bytes(&mut alarm, context)).await;
-            if bytes > 0 {
+            if let Some(work) = poll_fn(|context| self.next_work(&mut alarm, context)).await {
                 rest.has_traffic = true;
-                self.platform.clock().work(bytes).await;
+                self.platform.clock().work(work).await;
             }
             self.take_mail(&mut ticks, &mut rest);
             // Closing the logs may take long. Whoever waits for an answer must not learn only afterwards that none will come.
@@ -201,18 +200,22 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         Ok(&self.machine)
     }
 
-    /// Ready when there is mail, with the bytes that it makes work for, or when the machine is to be woken without any. Mail goes
+    /// Ready when there is mail, with the work that it makes, or when the machine is to be woken without any. Mail goes
     /// first, so its time matters only when there is none. A mail is large, and stays where it is until its step.
-    fn next_bytes(&self, alarm: &mut Alarm<P::Clock>, context: &mut Context<'_>) -> Poll<usize> {
-        let bytes = |mail: &Mail| match mail {
-            Mail::Input { input, bytes } if !self.comes_too_late(input) => *bytes,
-            _ => 0,
+    fn next_work(&self, alarm: &mut Alarm<P::Clock>, context: &mut Context<'_>) -> Poll<Option<Work>> {
+        let work = |mail: &Mail| match *mail {
+            Mail::Input { ref input, received: Some((bytes, arrived)) } if !self.comes_too_late(input) => {
+                let connection =
+                    if let Input::Request { context, .. } = input { Some(context.connection) } else { None };
+                Some(Work { bytes, arrived, connection })
+            }
+            _ => None,
         };
-        if let Poll::Ready(bytes) = self.inbox.poll_look(context, bytes) {
-            return Poll::Ready(bytes);
+        if let Poll::Ready(work) = self.inbox.poll_look(context, work) {
+            return Poll::Ready(work);
         }
         alarm.set(self.machine.next_wakeup().map(|(at, _)| at));
-        alarm.poll(context).map(|()| 0)
+        alarm.poll(context).map(|()| None)
     }
 
     /// Whether it is a request of a connection that the machine has closed.

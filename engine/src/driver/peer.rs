@@ -160,11 +160,11 @@ pub(super) async fn converse<P: Platform>(
             told.clone_from(&caller.refusal);
             told.iter().for_each(|cause| inbox.send(Mail::Refused(cause.clone())));
         }
-        let (outcome, bytes) = match outcome {
-            Ok((response, bytes)) => (Ok(response), bytes),
-            Err(error) => (Err(error), 0),
+        let (outcome, received) = match outcome {
+            Ok((response, bytes)) => (Ok(response), Some((bytes, platform.clock().now().mono))),
+            Err(error) => (Err(error), None),
         };
-        inbox.send(Mail::Input { input: Input::Reply { token, outcome }, bytes });
+        inbox.send(Mail::Input { input: Input::Reply { token, outcome }, received });
     }
 }
 

@@ -15,7 +15,7 @@ use tribunal_security::server::Acceptor;
 use tribunal_security::tls::Connector;
 
 use super::ProcessSecurity;
-use crate::id::Endpoint;
+use crate::id::{ConnectionId, Endpoint};
 use crate::storage::Disk;
 use crate::time::{Duration, Instant, Now};
 use crate::wire::{FRAME_BYTES_MAX, FrameError, Part, Parts, make_room, split_frame};
@@ -171,6 +171,17 @@ pub(crate) fn send_all<N: Network>(
     })
 }
 
+/// A request or a response that a processor has to handle.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Work {
+    /// Its size.
+    pub bytes: usize,
+    /// When it arrived. A free core could have begun then.
+    pub arrived: Instant,
+    /// The connection of a request. The requests of one connection are handled one at a time.
+    pub connection: Option<ConnectionId>,
+}
+
 /// Time, and the processor that work takes its time on.
 pub trait Clock: Clone + 'static {
     /// Samples both clocks.
@@ -203,9 +214,9 @@ pub trait Clock: Clone + 'static {
         }
     }
 
-    /// Ends when the processor has done the work of one request of `bytes` bytes. Real platforms return at once:
+    /// Ends when the processor has done this work. Real platforms return at once:
     /// there the work itself takes the time. A simulation charges its cost model and queues.
-    fn work(&self, bytes: usize) -> impl Future<Output = ()>;
+    fn work(&self, work: Work) -> impl Future<Output = ()>;
 }
 
 /// Tasks.

@@ -68,7 +68,7 @@ impl<M: 'static> Preparing<M> {
 
     fn mail_due_stop(&mut self) {
         if let Some(input) = self.due_stop() {
-            self.inbox.send(Mail::Input { input, bytes: 0 });
+            self.inbox.send(Mail::Input { input, received: None });
         }
     }
 

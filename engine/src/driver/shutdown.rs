@@ -47,7 +47,7 @@ impl ShutdownSignal {
 impl State {
     fn tell(&self) {
         if let (Some(patience), Some(inbox)) = (self.patience, &self.inbox) {
-            inbox.send(Mail::Input { input: Input::Shutdown { patience }, bytes: 0 });
+            inbox.send(Mail::Input { input: Input::Shutdown { patience }, received: None });
         }
     }
 }

@@ -159,7 +159,7 @@ impl Clock for TestPlatform {
         Sleep { platform: self.clone(), deadline, timer: None }
     }
 
-    async fn work(&self, _bytes: usize) {}
+    async fn work(&self, _work: crate::driver::Work) {}
 }
 
 impl Spawner for TestPlatform {

@@ -11,7 +11,7 @@ use std::io::{Read, Write};
 use bytes::Bytes;
 use zstd::zstd_safe::{CCtx, DCtx, find_frame_compressed_size};
 
-use super::{lz4, snappy};
+use super::{lz4, meter, snappy};
 
 thread_local! {
     /// To make one takes longer than to compress a small batch, and what it writes does not depend on its past.
@@ -108,6 +108,7 @@ impl Compression {
     #[must_use]
     pub fn compress(self, content: &[u8]) -> Bytes {
         const REASON: &str = "compressing from memory into memory cannot fail";
+        meter::count(self, content.len(), |work| &mut work.compressed);
         match self {
             Compression::None => Bytes::copy_from_slice(content),
             Compression::Gzip => {
@@ -134,6 +135,12 @@ impl Compression {
     /// # Errors
     /// [`CompressionError`] if the bytes are malformed or hold more.
     pub fn decompress(self, content: &Bytes, bytes_max: usize) -> Result<Bytes, CompressionError> {
+        let plain = self.decode(content, bytes_max)?;
+        meter::count(self, plain.len(), |work| &mut work.decompressed);
+        Ok(plain)
+    }
+
+    fn decode(self, content: &Bytes, bytes_max: usize) -> Result<Bytes, CompressionError> {
         match self {
             Compression::None if content.len() > bytes_max => Err(CompressionError::TooLarge { bytes_max }),
             Compression::None => Ok(content.clone()),

@@ -17,6 +17,7 @@ mod head;
 mod legacy;
 mod lz4;
 mod marker;
+mod meter;
 mod records;
 mod scan;
 mod search;
@@ -38,6 +39,7 @@ pub use legacy::take_legacy_message;
 #[cfg(all(test, feature = "driver"))]
 pub(crate) use legacy::tests::message as legacy_message;
 pub use marker::EndMarker;
+pub use meter::{CodecAmount, CodecWork};
 pub use records::{DECOMPRESSED_BYTES_MAX, Record, Records};
 pub use scan::RecordOutline;
 pub use search::BatchSearch;

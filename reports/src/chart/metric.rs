@@ -26,13 +26,7 @@ pub(crate) fn metric_value(thousandths: u64) -> String {
 }
 
 /// The panel of these lines.
-pub(crate) fn metric(
-    run: Run<'_>,
-    number: usize,
-    lines: &[&MetricSeries],
-    title: &str,
-    desc: &str,
-) -> Markup {
+pub(crate) fn metric(run: Run<'_>, id: &str, lines: &[&MetricSeries], title: &str, desc: &str) -> Markup {
     let values = || lines.iter().flat_map(|line| line.thousandths.iter().flatten().copied());
     let highest = values().max().unwrap_or(0).max(1);
     let are_whole = values().all(|value| value % 1_000 == 0);
@@ -50,7 +44,7 @@ pub(crate) fn metric(
         (tints(run.scale, run.faults(), f64::from(TOP * 2), f64::from((TOP + HEIGHT) * 2), 2.0))
         (raw(draw(frame, time_axis(run.scale), Axis { low: 0, high: top, ticks }, &series)))
     };
-    panel_shell(run, &run.id(&format!("metric-{number}")), title, desc, (frame.height, 2), &content)
+    panel_shell(run, &run.id(&format!("metric-{id}")), title, desc, (frame.height, 2), &content)
 }
 
 fn pieces(values: &[Option<u64>], interval_ns: u64) -> Vec<Vec<(u64, u64)>> {

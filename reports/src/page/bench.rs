@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use tribunal_results::artifact::{Bench, BenchRun, RateSearch, RateStep};
-use tribunal_results::{LoadCurve, LoadPoint, LoadTest, TextTable, format};
+use tribunal_results::{LoadCurve, LoadPoint, LoadTest, TextTable, beside, format};
 
 use super::parts::{self, numbers, words};
 use crate::chart::{self, LoadChart};
@@ -29,7 +29,7 @@ pub(super) fn section(bench: &Bench) -> Markup {
         section aria-labelledby="measurement" {
             h2 id="measurement" { "Measurement" }
             p.muted {
-                "Every figure on this page was measured on cluster " code { (bench.cluster_id) } ". "
+                "Every figure on this page was measured on cluster " code { (bench.cluster_id) } ", unless it is marked as simulated. "
                 "Service latency counts from the send call, as most tools do, and hides the time in which a producer was blocked. "
                 "A percentile with fewer than ten samples above it is left out."
             }
@@ -38,6 +38,12 @@ pub(super) fn section(bench: &Bench) -> Markup {
                     @for note in &bench.notes { li { (parts::with_code(note)) } }
                     @for sentence in &bench.only_shown { li { "Not enforced: " (parts::with_code(sentence)) } }
                 }
+            }
+            @if !bench.beside.is_empty() {
+                h3 { "Simulated beside measured" }
+                p.muted { (parts::with_code(&beside::sentences(&bench.beside).join(" "))) }
+                @let both = beside::table(&bench.beside, false);
+                @if !both.rows.is_empty() { (table("Measured and simulated figures", &both)) }
             }
             @for run in &bench.runs {
                 details open[bench.runs.len() == 1] { summary { "Run: " (run.name()) } (details(run)) }

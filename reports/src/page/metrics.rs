@@ -35,10 +35,15 @@ fn panel(run: Run<'_>, number: usize, combined: &MetricSeries, all: &[MetricSeri
     let lines = if (1..=METRIC_LINES_MAX).contains(&own.len()) { own } else { vec![combined] };
     let unit = if combined.name.contains("latency") { " ms" } else { "" };
     let says = format!("At most {}{unit} over all sources.", chart::metric_value(highest));
+    lines_panel(run, &number.to_string(), &combined.name, &lines, &says)
+}
+
+/// A chart of these lines, with its legend.
+pub(super) fn lines_panel(run: Run<'_>, id: &str, name: &str, lines: &[&MetricSeries], says: &str) -> Markup {
     html! {
         figure.panel {
             figcaption {
-                h3 { code { (combined.name) } }
+                h3 { code { (name) } }
                 p.shows { (says) }
                 ul.legend {
                     @for (index, line) in lines.iter().enumerate() {
@@ -49,7 +54,7 @@ fn panel(run: Run<'_>, number: usize, combined: &MetricSeries, all: &[MetricSeri
                     }
                 }
             }
-            (chart::metric(run, number, &lines, &format!("{} over time", combined.name), &says))
+            (chart::metric(run, id, lines, &format!("{name} over time"), says))
         }
     }
 }

@@ -22,6 +22,7 @@ mod operations;
 mod overview;
 mod parts;
 mod player;
+mod resources;
 mod settings_read;
 mod sites;
 mod source;
@@ -153,6 +154,7 @@ fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
         (impact::section(artifact))
         (guarantees::section(artifact))
         (variants::section(artifact))
+        (resources::section(artifact))
         (groups::section(artifact))
         @if let Some((index, variant, exhibit)) = shown {
             (story::section(index, variant, exhibit, &runs(artifact, index)))

@@ -48,7 +48,7 @@ pub(super) fn body(index: usize, exhibit: &Exhibit, with_metrics: bool) -> Marku
             @if let Some(drawing) = chart::latency(run) { (latency(exhibit, drawing)) }
             (owners(run, exhibit))
             (lags(run, exhibit))
-            @if with_metrics { (metrics::panels(run, exhibit)) }
+            @if with_metrics { (super::resources::panels(run, exhibit)) (metrics::panels(run, exhibit)) }
         }
     }
 }

@@ -5,10 +5,13 @@
 //! plan -> workload -> run: clients, faults, probes, final read -> verify -> result -> a campaign, as of simulated runs
 //! ```
 //!
+//! [`beside`] then simulates the same load, and calibrates the simulation.
+//!
 //! Everything but [`real`] is generic over a [`Host`], so the tests run it in the simulation.
 //!
 //! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
+pub mod beside;
 mod board;
 mod client;
 mod faults;

@@ -97,8 +97,8 @@ class Bench(unittest.TestCase):
         self.addCleanup(process.kill)
         return process
 
-    def start(self, *arguments, yes=True, out="out", **streams):
-        confirmation = ["--yes"] if yes else []
+    def start(self, *arguments, yes=True, out="out", simulates=False, **streams):
+        confirmation = (["--yes"] if yes else []) + ([] if simulates else ["--no-simulation"])
         return self.spawn("bench", *arguments, *self.access(), "--prefix", self.prefix, "--out", out, *confirmation, **streams)
 
     def output(self):

@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.."
 # shellcheck source=engine/connect/tests/install.sh
 . engine/connect/tests/install.sh
 
-server=served all=(sample safety verdicts rates workloads)
+server=served all=(sample safety verdicts rates workloads beside)
 if [ "${1:-}" = --kafka ]; then
     shift
     server=kafka all+=(secured copied)

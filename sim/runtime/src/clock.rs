@@ -9,7 +9,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 
-use tribunal_engine::driver::Clock;
+use tribunal_engine::driver::{Clock, Work};
 use tribunal_engine::time::{Duration, Instant, Now, Timestamp};
 
 use super::core::Runtime;
@@ -102,9 +102,17 @@ impl Clock for SimClock {
         self.sleeper(self.now().mono.after(duration))
     }
 
-    async fn work(&self, bytes: usize) {
+    async fn work(&self, Work { bytes, arrived, connection }: Work) {
         let now = self.runtime.now_nanos();
-        let done = self.runtime.hosts.borrow_mut()[self.host.index()].cpu.charge(now, bytes);
+        let done = {
+            let host = &mut self.runtime.hosts.borrow_mut()[self.host.index()];
+            host.cpu.charge(
+                now,
+                bytes,
+                host.clock.true_time(arrived.as_nanos()),
+                connection.map(|id| (self.host, id)),
+            )
+        };
         if done > now {
             Timer::new(Rc::clone(&self.runtime), self.host, done).await;
         }
@@ -112,6 +120,16 @@ impl Clock for SimClock {
 }
 
 impl SimClock {
+    /// Waits for the time of what this task has compressed, and lets the other tasks of its host go first. A task that never waits
+    /// otherwise would do the work of seconds at once.
+    pub async fn finish_codecs(&self) {
+        self.runtime.charge_codecs(self.host);
+        let until = self.runtime.hosts.borrow()[self.host.index()].stalled_until;
+        if let Some(until) = until {
+            Timer::new(Rc::clone(&self.runtime), self.host, until + 1).await;
+        }
+    }
+
     fn sleeper(&self, deadline: Instant) -> Sleep {
         let mono = deadline.as_nanos();
         let at = self.runtime.hosts.borrow()[self.host.index()].clock.true_time(mono);

@@ -18,6 +18,7 @@ use super::executor::Tasks;
 use super::host::{Host, HostId, HostSettings, HostStatus};
 use super::network::Network;
 use super::simulation::RuntimeSettings;
+use super::stall::Stalls;
 use super::timer::Timers;
 use super::trace::{Trace, TraceKind};
 
@@ -35,6 +36,7 @@ pub(crate) struct Runtime {
     recent_blocks: RecentBlocks,
     pub(crate) tasks: RefCell<Tasks>,
     pub(crate) timers: RefCell<Timers>,
+    pub(crate) stalls: RefCell<Stalls>,
     pub(crate) hosts: RefCell<Vec<Host>>,
     pub(crate) trace: RefCell<Trace>,
     pub(crate) network: Network,
@@ -53,6 +55,7 @@ impl Runtime {
             recent_blocks: RecentBlocks::default(),
             tasks: RefCell::new(Tasks::new(root.fork("sched"))),
             timers: RefCell::default(),
+            stalls: RefCell::default(),
             hosts: RefCell::default(),
             trace: RefCell::new(Trace::new(seed)),
             network: Network::new(settings.network, root.fork("net")),
@@ -82,6 +85,8 @@ impl Runtime {
                 self.root.fork(&format!("disk/{name}")),
                 self.recent_blocks.clone(),
             ))),
+            pause_rng: self.root.fork(&format!("pauses/{name}")),
+            stalled_until: None,
             name,
             status: HostStatus::Up,
             boot: 1,
@@ -90,6 +95,8 @@ impl Runtime {
             clock: HostClock::new(settings.clock),
             cpu: Cpu::new(settings.cpu),
         });
+        drop(hosts);
+        self.begin_pauses(id);
         id
     }
 
@@ -122,6 +129,7 @@ impl Runtime {
         );
         self.trace.borrow_mut().event(self.now.get(), task.host, TraceKind::Poll, task.number(), task.name);
         let poll = task.future.as_mut().poll(&mut Context::from_waker(&task.waker));
+        self.charge_codecs(task.host);
         let dead = match poll {
             Poll::Ready(()) => {
                 self.tasks.borrow_mut().end(&task);
@@ -147,7 +155,8 @@ impl Runtime {
     }
 
     fn advance(&self, deadline: u64) -> bool {
-        let timer = self.timers.borrow_mut().next();
+        let (timer, stall) = (self.timers.borrow_mut().next(), self.stalls.borrow().next());
+        let timer = stall.map_or(timer, |stall| Some(timer.map_or(stall, |timer| timer.min(stall))));
         let next = match (timer, self.network.next()) {
             (Some(timer), Some(packet)) => timer.min(packet),
             (Some(next), None) | (None, Some(next)) => next,
@@ -160,6 +169,9 @@ impl Runtime {
         let now = next.max(self.now.get());
         if now > self.now.replace(now) {
             self.polls_at_this_instant.set(0);
+        }
+        if stall.is_some_and(|at| at <= now) {
+            self.turn_stalls(now);
         }
         while self.network.deliver_due(self, now) {}
         loop {

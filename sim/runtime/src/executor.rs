@@ -173,7 +173,7 @@ impl Tasks {
                 continue;
             }
             let host = &mut hosts[slot.host.index()];
-            if host.paused {
+            if host.paused || host.stalled_until.is_some() {
                 host.parked.push(ready);
                 continue;
             }

@@ -8,6 +8,8 @@ use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use tribunal_engine::rng::Rng;
+
 use super::clock::{ClockSettings, HostClock};
 use super::cpu::{Cpu, CpuSettings};
 use super::disk::{DiskSettings, DiskState};
@@ -49,8 +51,21 @@ pub struct HostSettings {
     pub disk: DiskSettings,
     /// Its clocks.
     pub clock: ClockSettings,
-    /// What its network card sends, in bytes per second; `None` for no limit.
+    /// What its network card sends, and what it receives, in bytes per second; `None` for no limit.
     pub send_bytes_per_second: Option<u64>,
+}
+
+/// For how long each part of a machine has been given work since the simulation began, in nanoseconds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Usage {
+    /// Its average core.
+    pub processor: u64,
+    /// Its disk, including the writes that still wait in the page cache.
+    pub disk: u64,
+    /// Its network card, sending.
+    pub sending: u64,
+    /// Its network card, receiving.
+    pub receiving: u64,
 }
 
 /// Whether a host's process and machine run.
@@ -71,7 +86,10 @@ pub(crate) struct Host {
     /// Starts at 1, grows with every boot.
     pub(crate) boot: u64,
     pub(crate) paused: bool,
-    /// Ready tasks of a paused process.
+    /// Until when its process stands still without a fault.
+    pub(crate) stalled_until: Option<u64>,
+    pub(crate) pause_rng: Rng,
+    /// Ready tasks of a paused or stalled process.
     pub(crate) parked: Vec<Ready>,
     pub(crate) clock: HostClock,
     pub(crate) cpu: Cpu,

@@ -12,6 +12,8 @@
 //! | `timer`      | deadlines in true time                                                      |
 //! | `clock`      | monotonic and wall clocks with offset and drift                             |
 //! | `cpu`        | the cost of work, as a queue                                                |
+//! | `codec`      | the cost of compression                                                     |
+//! | `stall`      | processes that stand still for codecs or garbage collection                 |
 //! | `network`    | when and whether packets arrive                                             |
 //! | `stack`      | turmoil-net's stacks: listeners, and connections of a host with itself      |
 //! | `ends`       | ports, and how far connections between hosts are opened or closed           |
@@ -32,6 +34,7 @@
 //! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
 mod clock;
+mod codec;
 mod core;
 mod cpu;
 mod disk;
@@ -47,6 +50,7 @@ mod program;
 mod signal;
 mod simulation;
 mod stack;
+mod stall;
 #[cfg(feature = "stock")]
 pub mod stock;
 mod stream;
@@ -59,11 +63,11 @@ mod wan;
 mod window;
 
 pub use clock::{ClockSettings, SimClock, WALL_START_MS};
-pub use cpu::CpuSettings;
+pub use cpu::{CodecTime, CpuSettings, Pauses};
 pub use disk::{
     DiskFault, DiskFaultId, DiskScope, DiskSettings, FileStatus, Loss, PowerLoss, Promise, SimDisk,
 };
-pub use host::{HostId, HostSettings, HostStatus};
+pub use host::{HostId, HostSettings, HostStatus, Usage};
 pub use latency::Latency;
 pub use link::{Direction, FaultId, LinkTraffic, NetworkSettings, SlowLink};
 pub use platform::{SimNetwork, SimPlatform, SimSpawner};

@@ -16,6 +16,8 @@ use super::wan::Sites;
 
 /// Ethernet, IP and TCP headers that every message pays for, in bytes.
 const HEADER_BYTES: u64 = 66;
+/// A receiver takes bursts of so many nanoseconds of its bandwidth without delay. Only a lasting overload queues up.
+const BURST: u64 = 10_000_000;
 /// A message is never retransmitted more often than this before it arrives (Linux `tcp_retries2`).
 const LOSSES_MAX: u32 = 15;
 /// The longest retransmission timeout (Linux `TCP_RTO_MAX`).
@@ -94,6 +96,32 @@ struct Link {
     bytes: u64,
 }
 
+/// The network card of a host.
+#[derive(Default)]
+struct Card {
+    bytes_per_second: Option<u64>,
+    sending: Transfers,
+    receiving: Transfers,
+}
+
+/// One direction of a network card.
+#[derive(Default)]
+struct Transfers {
+    until: u64,
+    /// Nanoseconds of all transfers so far.
+    busy: u64,
+}
+
+impl Transfers {
+    /// When a message that is given to it at `now` is through.
+    fn add(&mut self, now: u64, bytes: u64, bytes_per_second: Option<u64>) -> u64 {
+        let time = transfer_nanos(bytes + HEADER_BYTES, bytes_per_second);
+        self.busy = self.busy.saturating_add(time);
+        self.until = self.until.max(now).saturating_add(time);
+        self.until
+    }
+}
+
 /// A fault is kept by its sides and not in its links: a thousand clients on each side have a million, and use none of them.
 struct Fault<T> {
     id: FaultId,
@@ -119,8 +147,7 @@ pub(crate) struct Links {
     settings: NetworkSettings,
     /// By sender, then by receiver; a row is as long as it had to be so far: most pairs of hosts never speak.
     links: Vec<Vec<Link>>,
-    /// Until when each host's network card is sending.
-    cards: Vec<(Option<u64>, u64)>,
+    cards: Vec<Card>,
     /// The zone of each host, if there are zones.
     zones: Vec<Option<usize>>,
     between_zones: Option<Latency>,
@@ -148,7 +175,13 @@ impl Links {
     /// Adds the host that comes next in number. All hosts are added before anything is sent.
     pub(crate) fn add_host(&mut self, send_bytes_per_second: Option<u64>) {
         self.links.push(Vec::new());
-        self.cards.push((send_bytes_per_second, 0));
+        self.cards.push(Card { bytes_per_second: send_bytes_per_second, ..Card::default() });
+    }
+
+    /// For how many nanoseconds a host's card has been sending, and receiving.
+    pub(crate) fn busy(&self, host: HostId) -> (u64, u64) {
+        let card = &self.cards[host.index()];
+        (card.sending.busy, card.receiving.busy)
     }
 
     /// Gives the link its own latency.
@@ -175,8 +208,9 @@ impl Links {
         rng: &mut Rng,
     ) -> u64 {
         let card = &mut self.cards[from.index()];
-        card.1 = card.1.max(now).saturating_add(transfer_nanos(bytes + HEADER_BYTES, card.0));
-        let mut at = card.1;
+        let mut at = card.sending.add(now, bytes, card.bytes_per_second);
+        let card = &mut self.cards[to.index()];
+        let received = card.receiving.add(now, bytes, card.bytes_per_second).saturating_sub(BURST);
         let (mut loss, mut travel) = (self.settings.loss, self.latency(from, to).draw(rng));
         if !self.sites.is_empty() {
             let (left, lost) = self.sites.pass(at, (from, to), bytes + HEADER_BYTES);
@@ -197,7 +231,7 @@ impl Links {
         if loss > 0.0 {
             travel = travel.saturating_add(self.retransmission_delay(loss, opening, rng));
         }
-        at.saturating_add(travel)
+        at.saturating_add(travel).max(received)
     }
 
     /// When a message that is sent again at `again`, some time from now, arrives. It does not queue at the network
@@ -221,7 +255,9 @@ impl Links {
 
     fn latency(&mut self, from: HostId, to: HostId) -> Latency {
         if !self.sites.is_empty() {
-            return self.sites.latency(from, to);
+            return link_of(&mut self.links, from, to)
+                .latency
+                .unwrap_or_else(|| self.sites.latency(from, to));
         }
         let zone = |host: HostId| self.zones.get(host.index()).copied().flatten();
         let between = self.between_zones.filter(|_| zone(from).is_none() || zone(from) != zone(to));

@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use tribunal_engine::driver::Clock as _;
+use tribunal_engine::record::CodecWork;
 use tribunal_engine::storage::FileName;
 use tribunal_engine::time::{Instant, Now};
 
@@ -15,7 +16,7 @@ use super::clock::{ClockSettings, SimClock};
 use super::core::Runtime;
 use super::disk::{DiskFault, DiskFaultId, DiskScope, FileStatus, PowerLoss};
 use super::flow::Flow;
-use super::host::{HostId, HostSettings, HostStatus};
+use super::host::{HostId, HostSettings, HostStatus, Usage};
 use super::latency::Latency;
 use super::link::{Direction, FaultId, LinkTraffic, NetworkSettings, SlowLink};
 use super::platform::SimPlatform;
@@ -114,6 +115,20 @@ impl Simulation {
         self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().dirty.limit = bytes;
     }
 
+    /// Lets a host work on the cores of another, as on one machine.
+    pub fn share_processor(&mut self, owner: HostId, host: HostId) {
+        let hosts = &mut *self.runtime.hosts.borrow_mut();
+        hosts[host.index()].cpu = hosts[owner.index()].cpu.shared_with(&hosts[host.index()].cpu);
+    }
+
+    /// How much work the parts of a host have been given.
+    #[must_use]
+    pub fn usage(&self, id: HostId) -> Usage {
+        let host = &self.runtime.hosts.borrow()[id.index()];
+        let (sending, receiving) = self.runtime.network.links.borrow().busy(id);
+        Usage { processor: host.cpu.busy(), disk: host.disk.borrow().busy, sending, receiving }
+    }
+
     /// The platform of the host's current boot. It goes dead with that boot.
     #[must_use]
     pub fn platform(&self, host: HostId) -> SimPlatform {
@@ -144,7 +159,7 @@ impl Simulation {
     /// Runs until `deadline` or until attention is asked for.
     pub fn run_until(&mut self, deadline: Instant) -> Paused {
         let end = deadline.as_nanos();
-        self.runtime.network.stacks.start();
+        self.take_over();
         while self.runtime.step(end) {
             if self.runtime.attention.replace(false) {
                 return Paused::Attention;
@@ -157,8 +172,14 @@ impl Simulation {
     /// Does one thing: polls a task, or lets the sockets send, or jumps to the next time something happens. False
     /// if nothing will ever happen.
     pub fn step(&mut self) -> bool {
-        self.runtime.network.stacks.start();
+        self.take_over();
         self.runtime.step(u64::MAX)
+    }
+
+    fn take_over(&self) {
+        self.runtime.network.stacks.start();
+        // What the driver has decompressed is no work of a host.
+        _ = CodecWork::take();
     }
 
     /// The process dies, the machine lives. Peers get FIN or RST, then refusals; the page cache stays.

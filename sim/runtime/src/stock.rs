@@ -155,9 +155,9 @@ impl Clock for StockClock {
         sleep(deadline.since(Instant::from_nanos(now_nanos())))
     }
 
-    async fn work(&self, bytes: usize) {
+    async fn work(&self, work: tribunal_engine::driver::Work) {
         let now = now_nanos();
-        let done = self.cpu.borrow_mut().charge(now, bytes);
+        let done = self.cpu.borrow_mut().charge(now, work.bytes, now, None);
         reach(done, now).await;
     }
 }

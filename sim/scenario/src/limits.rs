@@ -30,6 +30,16 @@ pub const COPIES_MAX: usize = 1_000;
 pub const CLIENTS_MAX: i64 = 1_000;
 /// Most records per second of one client.
 pub(crate) const RATE_MAX: f64 = 1_000_000.0;
+/// Most cores of a machine.
+pub const CORES_MAX: i64 = 256;
+/// Most processor time for a request, or for a KiB.
+pub const CPU_COST_MAX: Duration = Duration::from_millis(10);
+/// Longest recurring pause of a broker. Longer ones would end sessions, which only faults may do.
+pub const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// Shortest time between two of them.
+pub const PAUSE_GAP_MIN: Duration = Duration::from_millis(10);
+/// Least bytes per second of a broker's network and disk.
+pub(crate) const BANDWIDTH_MIN: u64 = 100_000;
 /// Most steps of a rate.
 pub(crate) const STEPS_MAX: usize = 1_000;
 /// Most records that all unlimited producers send in one run.
@@ -132,6 +142,14 @@ pub fn all() -> Vec<Limit> {
         ),
         Limit::new("Files of a scenario", &FILES_MAX, &[], &[codes::BAD_FILE]),
         Limit::new("Seeds", &SEEDS_MAX, &["seeds"], RANGE),
+        Limit::new("Cores of a machine", &CORES_MAX, &["cores"], RANGE),
+        Limit::new(
+            "Processor time of a request or a KiB",
+            &crate::units::show(CPU_COST_MAX),
+            &["per-request", "per-kib"],
+            RANGE,
+        ),
+        Limit::new("Recurring pause of a broker", &crate::units::show(PAUSE_MAX), &["pause"], RANGE),
         Limit::new(
             "Variants, counted before `skip` and `only`",
             &VARIANTS_MAX,

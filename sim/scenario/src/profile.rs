@@ -2,7 +2,7 @@
 //!
 //! They are round figures of a magnitude that is public knowledge, not measurements of one product: a verdict about
 //! safety does not depend on them, a latency figure is only as good as they are and is reported with the profile's
-//! name. Each figure can be overridden in the scenario where the format has a key for it.
+//! name. A scenario can override each figure, and `tribunal bench --calibrate` measures them.
 //!
 //! | profile | network one way | bandwidth | fsync | a request costs | stands for |
 //! |---|---|---|---|---|---|
@@ -21,6 +21,7 @@
 //! did in 2 of 25, and neither profile in any of 50.
 
 use super::distribution::Distribution;
+use super::units::DurationRange;
 
 /// The network between two hosts that are not in the same rack.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,13 +41,25 @@ pub struct DiskModel {
     pub bandwidth: u64,
 }
 
-/// What work costs on a host's one core. Work queues, so latency under load is queueing.
+/// What work costs on a host's processor. Work queues, so latency under load is queueing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct CpuModel {
     /// Nanoseconds for each request, whatever its size.
     pub nanos_per_request: u64,
     /// Nanoseconds for each KiB of a request or a response.
     pub nanos_per_kib: u64,
+    /// The number of requests that it works on at a time.
+    pub cores: u16,
+    /// Whether all brokers, controllers and clients of a site share these cores.
+    pub is_shared: bool,
+    /// How long each pause of a broker lasts, and the time between two.
+    pub pauses: Option<(Distribution, DurationRange)>,
+}
+
+impl CpuModel {
+    const fn one_core(nanos_per_request: u64, nanos_per_kib: u64) -> CpuModel {
+        CpuModel { nanos_per_request, nanos_per_kib, cores: 1, is_shared: false, pauses: None }
+    }
 }
 
 /// A named set of figures.
@@ -91,20 +104,20 @@ pub static PROFILES: &[Profile] = &[
         description: "one rack, 10 Gbit/s, SSDs with power-loss protection",
         network: NetworkModel { latency: Distribution::micros(100, 500), bandwidth: 1_250_000_000 },
         disk: DiskModel { fsync: Distribution::shape_micros(200, 2_000, 10_000), bandwidth: 1_000_000_000 },
-        cpu: CpuModel { nanos_per_request: 20_000, nanos_per_kib: 500 },
+        cpu: CpuModel::one_core(20_000, 500),
     },
     Profile {
         name: "cloud-3az",
         description: "three availability zones in one region, 5 Gbit/s, network volumes",
         network: NetworkModel { latency: Distribution::micros(300, 1_500), bandwidth: 625_000_000 },
         disk: DiskModel { fsync: Distribution::shape_micros(2_000, 15_000, 80_000), bandwidth: 250_000_000 },
-        cpu: CpuModel { nanos_per_request: 40_000, nanos_per_kib: 1_000 },
+        cpu: CpuModel::one_core(40_000, 1_000),
     },
     Profile {
         name: "laptop",
         description: "all processes on one laptop or desktop machine",
         network: NetworkModel { latency: Distribution::micros(20, 100), bandwidth: 2_500_000_000 },
         disk: DiskModel { fsync: Distribution::shape_micros(4_000, 30_000, 150_000), bandwidth: 500_000_000 },
-        cpu: CpuModel { nanos_per_request: 250_000, nanos_per_kib: 1_000 },
+        cpu: CpuModel::one_core(250_000, 1_000),
     },
 ];

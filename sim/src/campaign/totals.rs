@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_results::artifact::{ClientKind, ConnectorFigures, Impact, SiteFigures};
+use tribunal_results::artifact::{ClientKind, ConnectorFigures, Impact, Resources, SiteFigures};
 use tribunal_results::{Cause, Explanation};
 use tribunal_scenario::Plan;
 
@@ -174,6 +174,8 @@ pub struct Totals {
     /// The longest outage of each fault that fired, by its name; the empty name has those without a known fault.
     #[serde(default)]
     pub outage_by_fault: BTreeMap<String, Duration>,
+    /// How busy the machines were.
+    pub resources: Resources,
     /// What crossed racks, if there are some.
     #[serde(default)]
     pub between_racks: Option<RackTraffic>,
@@ -295,6 +297,7 @@ impl Totals {
             throughput: measured.throughput,
             lost: summary.lost,
             lost_by_fault: measured.lost_by_fault,
+            resources: measured.resources,
             between_racks: measured.between_racks,
             worst_loss: (summary.lost > 0).then_some((summary.seed, summary.lost)),
             worst_place: place,
@@ -324,6 +327,7 @@ impl Totals {
         self.counts.add(&other.counts);
         self.sites.add(&other.sites);
         self.impact.add(&other.impact);
+        self.resources.add(&other.resources);
         add_to(&mut self.replication, &other.replication, Latencies::add);
         add_to(&mut self.throughput, &other.throughput, Throughput::add);
         self.costs.add(&other.costs);

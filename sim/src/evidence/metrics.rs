@@ -27,6 +27,8 @@ pub struct Samples {
     pub interval: Duration,
     /// The series of each source.
     pub sources: BTreeMap<Source, BTreeMap<KafkaMetric, Series>>,
+    /// The use of machines, which no metric of Kafka has.
+    pub usage: super::usage::Readings,
 }
 
 impl Samples {

@@ -7,4 +7,5 @@ pub mod history;
 pub mod metrics;
 pub mod operation;
 pub mod traffic;
+pub mod usage;
 pub mod view;

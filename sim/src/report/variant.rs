@@ -77,9 +77,10 @@ fn same_choices(one: &Plan, other: &Plan) -> bool {
     let mut other = other.clone();
     let (cluster, like) = (&mut other.cluster, one.cluster.clone());
     (cluster.profile, cluster.network, cluster.cpu) = (like.profile, like.network, like.cpu);
-    (cluster.disk, cluster.on_power_loss) = (like.disk, like.on_power_loss);
     cluster.data_per_broker = like.data_per_broker;
     other.topics.iter_mut().zip(&one.topics).for_each(|(topic, like)| topic.data = like.data);
+    (cluster.disk, cluster.on_power_loss, cluster.client_latency) =
+        (like.disk, like.on_power_loss, like.client_latency);
     for (producer, like) in other.producers.iter_mut().zip(&one.producers) {
         (producer.count, producer.rate, producer.keys) = (like.count, like.rate, like.keys);
         (producer.value_size, producer.compresses_to) = (like.value_size, like.compresses_to);
@@ -145,6 +146,7 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
         failed: totals.counts.failed,
         unknown: totals.counts.unknown,
         lost: totals.lost,
+        resources: totals.resources.clone(),
         cross_rack_bytes: totals.between_racks.map(|all| CrossRackBytes {
             replication: all.replication,
             producers: all.producers,
@@ -227,26 +229,13 @@ fn throughput(measured: &measure::Throughput) -> Throughput {
 }
 
 /// Of values in ascending order.
-fn spread(values: &[u64]) -> Spread {
-    Spread {
-        seeds: values.len() as u64,
-        least: values.first().copied().unwrap_or(0),
-        middle: values.get(values.len().saturating_sub(1) / 2).copied().unwrap_or(0),
-        most: values.last().copied().unwrap_or(0),
-    }
-}
-
 fn spreads(result: &VariantResult, plan: &Plan) -> Spreads {
-    let sorted = |mut values: Vec<u64>| {
-        values.sort_unstable();
-        spread(&values)
-    };
-    let of = |pick: fn(&RunFigures) -> u64| sorted(result.totals.runs.iter().map(pick).collect());
+    let of = |pick: fn(&RunFigures) -> u64| Spread::of(result.totals.runs.iter().map(pick).collect());
     let mut spreads = Spreads::default();
     for guarantee in Guarantee::ALL.iter().copied() {
         let violated =
             result.summaries().map(|run| run.judged(guarantee).map_or(0, |judged| judged.violated));
-        let violated = sorted(violated.collect());
+        let violated = Spread::of(violated.collect());
         if violated.most > 0 {
             spreads.violations.insert(guarantee.name().to_owned(), violated);
         }
@@ -293,10 +282,10 @@ fn costs(totals: &Totals, plan: &Plan) -> Costs {
         Some(Slowed { fault: fault.name.clone(), latency: percentiles(latencies) })
     });
     Costs {
-        p50_ns: spread(&totals.costs.p50),
-        p99_ns: spread(&totals.costs.p99),
-        end_to_end_ns: spread(&totals.costs.end_to_end),
-        requests: spread(&totals.costs.requests),
+        p50_ns: Spread::of(totals.costs.p50.clone()),
+        p99_ns: Spread::of(totals.costs.p99.clone()),
+        end_to_end_ns: Spread::of(totals.costs.end_to_end.clone()),
+        requests: Spread::of(totals.costs.requests.clone()),
         slowed: slowed.collect(),
         longest_out_of_sync: totals.longest_out_of_sync.as_ref().map(outage),
         longest_client_outage: totals.longest_client_outage.as_ref().map(outage),

@@ -7,6 +7,7 @@ mod operations;
 mod playback;
 mod racks;
 mod requests;
+mod resources;
 mod targets;
 
 use std::ops::Range;

@@ -61,16 +61,17 @@ pub use tribunal_streams as streams;
 /// The deterministic runtime: hosts with simulated disks, clocks and a network between them, and what can break about
 /// them. The example `protocol` puts a small replicated log on it.
 pub mod simulation {
-    pub use tribunal_engine::driver::{Clock, Network, Platform, Spawner};
+    pub use tribunal_engine::driver::{Clock, Network, Platform, Spawner, Work};
     pub use tribunal_engine::id::Endpoint;
     pub use tribunal_engine::rng::Rng;
     pub use tribunal_engine::storage::{Disk, DiskDone, DiskError, DiskFile, DiskOp, FileName};
     pub use tribunal_engine::time::{Instant, Now};
     pub use tribunal_runtime::{
-        ClockSettings, CpuSettings, Direction, DiskFault, DiskFaultId, DiskScope, DiskSettings, FaultId,
-        FileStatus, HostBuffers, HostId, HostSettings, HostStatus, Latency, LineSink, LinkTraffic,
-        NetworkSettings, Paused, PowerLoss, RuntimeSettings, SimClock, SimDisk, SimHandle, SimListener,
-        SimNetwork, SimPlatform, SimSpawner, SimStream, Simulation, SlowLink, SocketBuffers, TraceKind, Wan,
+        ClockSettings, CodecTime, CpuSettings, Direction, DiskFault, DiskFaultId, DiskScope, DiskSettings,
+        FaultId, FileStatus, HostBuffers, HostId, HostSettings, HostStatus, Latency, LineSink, LinkTraffic,
+        NetworkSettings, Paused, Pauses, PowerLoss, RuntimeSettings, SimClock, SimDisk, SimHandle,
+        SimListener, SimNetwork, SimPlatform, SimSpawner, SimStream, Simulation, SlowLink, SocketBuffers,
+        TraceKind, Usage, Wan,
     };
 }
 

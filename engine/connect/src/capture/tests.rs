@@ -23,7 +23,7 @@ impl Clock for Time {
         async {}
     }
 
-    async fn work(&self, _: usize) {}
+    async fn work(&self, _: tribunal_engine::driver::Work) {}
 }
 
 struct Scripted {

@@ -102,7 +102,8 @@ impl<N: Network, C: Clock> Connection<N, C> {
             let response: Response = match (request, &mut login) {
                 (request @ Request::ApiVersions(_), None) if !std::mem::replace(&mut has_versions, true) => {
                     let context = self.context(header, wire.client_id.clone());
-                    self.inbox.send(Mail::Input { input: Input::Request { context, request }, bytes: 0 });
+                    self.inbox
+                        .send(Mail::Input { input: Input::Request { context, request }, received: None });
                     self.open.add(header, None);
                     self.answer_until(OpenRequests::is_empty, wire.reply).await?;
                     continue;

@@ -142,7 +142,10 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     if let Some(how) =
                         self.interceptor.as_ref().and_then(|it| it.intercept(&context, &request))
                     {
-                        let mail = Mail::Input { input: Input::Request { context, request }, bytes };
+                        let mail = Mail::Input {
+                            input: Input::Request { context, request },
+                            received: Some((bytes, self.alarm.now())),
+                        };
                         // On the heap: the rare case would make the state of every connection large.
                         Box::pin(self.serve_intercepted(how, (header, entries), mail, reply)).await?;
                         continue;
@@ -151,7 +154,10 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     if !overlaps && !self.open.is_empty() {
                         self.answer_until(OpenRequests::is_empty, reply).await?;
                     }
-                    self.inbox.send(Mail::Input { input: Input::Request { context, request }, bytes });
+                    self.inbox.send(Mail::Input {
+                        input: Input::Request { context, request },
+                        received: Some((bytes, self.alarm.now())),
+                    });
                     self.open.add(header, entries);
                     let may_read = if overlaps { OpenRequests::has_room } else { OpenRequests::is_empty };
                     self.answer_until(may_read, reply).await?;

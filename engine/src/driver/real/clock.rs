@@ -38,7 +38,7 @@ impl Clock for RealClock {
         }
     }
 
-    async fn work(&self, _bytes: usize) {}
+    async fn work(&self, _work: crate::driver::Work) {}
 }
 
 fn wall() -> Timestamp {

@@ -142,6 +142,7 @@ fn figures(shape: &Shape) -> Figures {
         sites: Default::default(),
         connectors: Default::default(),
         cross_rack_bytes: None,
+        resources: tribunal_results::artifact::Resources::default(),
         acked: samples,
         failed: SEEDS * 12,
         unknown: SEEDS * 31,

@@ -61,6 +61,7 @@ pub(crate) fn metrics() -> Metrics {
     let all = [("record-send-rate", ""), ("record-send-rate", "checkout")]
         .map(|(name, source)| series(name, source, &rate));
     Metrics {
+        resources: Vec::new(),
         sites: Vec::new(),
         connectors: Default::default(),
         interval_ns: 10 * S,

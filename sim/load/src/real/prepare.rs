@@ -18,6 +18,7 @@ use tribunal_sim::campaign::search::{Bound, HOLD};
 
 use super::HookFile;
 use super::created::Real;
+use crate::beside::Observed;
 use crate::client::Pausable;
 use crate::host::Access;
 use crate::value::HEAD_BYTES;
@@ -71,6 +72,23 @@ impl Cluster {
         Ok(cluster)
     }
 
+    /// What a simulation of it needs.
+    pub(super) fn observed(&self) -> Observed {
+        let is_local = |broker: &MetadataBroker| {
+            let host = &*broker.endpoint.host;
+            host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback())
+        };
+        let cores = std::thread::available_parallelism()
+            .ok()
+            .and_then(|cores| u16::try_from(cores.get().min(256)).ok());
+        let brokers = self.brokers.len() as i64;
+        Observed {
+            cluster: toml::toml! { brokers = brokers },
+            local_cores: cores.filter(|_| self.brokers.iter().all(is_local)),
+            runs: Vec::new(),
+        }
+    }
+
     /// Its clients live within one `block_on`.
     pub(super) fn kafka(&self) -> Kafka<Real> {
         self.access.kafka(Pausable::new(RealPlatform::of_client()), Rng::from_seed(seed()))
@@ -91,6 +109,8 @@ pub enum Faults {
 pub struct Options {
     /// Indexes of the variants.
     pub variants: Vec<usize>,
+    /// The one that is left out if the cluster refuses its topics.
+    pub optional: Option<usize>,
     /// Runs of each.
     pub repeat: u64,
     /// The time in which records are verified, but not timed.
@@ -149,7 +169,12 @@ impl Prepared {
             for variant in prepared.options.variants.clone() {
                 let plan = prepared.scenario.variants[variant].clone();
                 prepared.check_faults(&admin, &plan).await?;
-                prepared.check_topics(&admin, plan).await?;
+                match prepared.check_topics(&admin, plan).await {
+                    Err(_) if prepared.options.optional == Some(variant) => {
+                        prepared.options.variants.retain(|other| *other != variant)
+                    }
+                    checked => checked?,
+                }
             }
             if is_written {
                 prepared.note_differences(&admin).await;
@@ -398,9 +423,12 @@ impl Prepared {
             (None, bytes) => {
                 let until = if self.is_watching() { "until Ctrl-C, at most " } else { "" };
                 let each = if runs > 1 { format!("{runs} runs, each ") } else { String::new() };
+                let longest =
+                    self.plans().map(|plan| plan.run.duration).max().filter(|longest| *longest > duration);
+                let longest = longest.map(|longest| format!(" to {}", show(longest))).unwrap_or_default();
                 (
                     format!("{rate} at its peak; {clients}"),
-                    format!("{each}{until}{} after a warm-up of {warm_up}", show(duration)),
+                    format!("{each}{until}{}{longest} after a warm-up of {warm_up}", show(duration)),
                     bytes,
                 )
             }

@@ -20,6 +20,7 @@ use super::created::{Created, Leftovers, Real};
 use super::hooks::Runner;
 use super::machine::Machine;
 use super::{Faults, Prepared};
+use crate::beside::{Fired, Observed, RealRun, Sample};
 use crate::board::{Budget, Interrupts};
 use crate::nanos;
 use crate::result::{Extras, Judgement, artifact, bench_latency};
@@ -40,6 +41,8 @@ pub struct Measured {
     pub campaign: Campaign,
     /// Its report.
     pub artifact: RunArtifact,
+    /// What a simulation of it needs.
+    pub observed: Observed,
 }
 
 struct Session<'a> {
@@ -54,6 +57,7 @@ struct Session<'a> {
     runs: usize,
     gathered: Gathered,
     extras: Extras,
+    real_runs: Vec<RealRun>,
 }
 
 impl Prepared {
@@ -85,6 +89,7 @@ impl Prepared {
             notes: self.options.notes.clone(),
             ..Bench::default()
         };
+        let mut observed = self.cluster.observed();
         let (gathered, mut extras, result) = block_on(async {
             let kafka = self.cluster.kafka();
             let mut session = Session {
@@ -98,6 +103,7 @@ impl Prepared {
                 budget: Arc::new(Budget::new(self.options.max_bytes)),
                 runs: 0,
                 gathered: Gathered::new(&options),
+                real_runs: Vec::new(),
                 extras: Extras { bench, ..Extras::default() },
             };
             let result = AssertUnwindSafe(session.run_all()).catch_unwind().await;
@@ -112,6 +118,7 @@ impl Prepared {
                     })
                     .await;
             }
+            observed.runs = session.real_runs;
             session.extras.bench.bytes = session.budget.limit - session.budget.left();
             (
                 session.gathered,
@@ -141,7 +148,7 @@ impl Prepared {
         }
         let mut artifact = artifact(&mut self.scenario, warnings, &campaign, extras, version);
         artifact.run.id = self.id;
-        (Ok(Measured { scenario: self.scenario, campaign, artifact }), created.left())
+        (Ok(Measured { scenario: self.scenario, campaign, artifact, observed }), created.left())
     }
 }
 
@@ -176,7 +183,7 @@ impl Session<'_> {
                     .await?
                 }
             };
-            self.keep(&run, number, place)?;
+            self.keep(&run, number, (variant, place))?;
             if run.stopped.is_some() {
                 break;
             }
@@ -209,9 +216,12 @@ impl Session<'_> {
     }
 
     /// Adds a run to the campaign, and writes its histograms.
-    fn keep(&mut self, run: &Run, number: usize, place: usize) -> Result<(), String> {
+    fn keep(&mut self, run: &Run, number: usize, (variant, place): (usize, usize)) -> Result<(), String> {
         let (judgement, plan) = (Judgement::of(run), &run.workload.plan);
-        self.gathered.add(Ended { run: number, end: judgement.end(&self.prepared.scenario, place) });
+        let (end, firings) = (judgement.end(&self.prepared.scenario, place), firings(run));
+        let sample = Sample::of(plan, &end, &firings).filter(|_| run.stopped.is_none());
+        self.real_runs.extend(sample.map(|sample| RealRun { variant, plan: plan.clone(), firings, sample }));
+        self.gathered.add(Ended { run: number, end });
         self.extras.bench.runs.push(judgement.bench_run());
         self.extras.idle_faults.extend(judgement.idle_faults());
         let topics = plan.topics.iter().zip(&run.settings);
@@ -262,4 +272,18 @@ impl Session<'_> {
         self.extras.bench.searches.push(search.result(&plan.label, bound, steps));
         last.ok_or_else(|| "the search made no step".to_owned())
     }
+}
+
+/// The faults that were injected.
+fn firings(run: &Run) -> Vec<Fired> {
+    let load = run.load();
+    let injected = run.injected.firings.iter().filter(|firing| firing.failure.is_none());
+    let fired = injected.map(|firing| Fired {
+        fault: firing.fault,
+        injection: firing.injection,
+        at: firing.span.start.since(load.start),
+        lasted: firing.span.length(),
+        has_ended: firing.span.end < load.end,
+    });
+    fired.collect()
 }

@@ -15,6 +15,9 @@ pub struct Bench {
     pub runs: Vec<BenchRun>,
     /// The search of each variant, with `--find-rate`.
     pub searches: Vec<RateSearch>,
+    /// The simulation of each variant; empty with `--no-simulation` and `--watch`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub beside: Vec<super::Beside>,
     /// Where the measurement differs from its scenario.
     pub notes: Vec<String>,
     /// How the expectations came out that are not enforced on a real cluster.

@@ -9,6 +9,9 @@ pub struct Metrics {
     pub interval_ns: u64,
     /// By metric. The series over all sources comes first.
     pub series: Vec<MetricSeries>,
+    /// The use of each broker's processor, disk and network in percent, named after the resource.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub resources: Vec<MetricSeries>,
     /// How far each connector had come.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub connectors: Vec<super::CaptureTrack>,

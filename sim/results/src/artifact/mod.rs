@@ -10,6 +10,7 @@
 mod alerts;
 mod assumption;
 mod bench;
+mod beside;
 mod configuration;
 mod connector;
 mod exhibit;
@@ -23,6 +24,7 @@ mod older;
 mod older_impact;
 mod operation;
 mod playback;
+mod resources;
 mod sites;
 mod stored;
 mod stream;
@@ -34,6 +36,7 @@ use std::fmt;
 pub use alerts::{AlertFinding, AlertRule, AlertTrial, FindingKind, FiredAlert, RuleStatus};
 pub use assumption::Assumption;
 pub use bench::{Bench, BenchLatency, BenchRun, HookRun, LeaderChange, Limit, RateSearch, RateStep};
+pub use beside::{Beside, BesideFigure, Unit};
 pub use configuration::{Coverage, NotTested, Setting, Warning};
 pub use connector::{CapturePoint, CaptureTrack, ConnectorFigures};
 pub use exhibit::{
@@ -48,6 +51,7 @@ pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, Offs
 pub use metrics::{MetricSeries, Metrics};
 pub use operation::{Extrapolation, Obstacle, ObstacleKind, Operation, OperationEnd};
 pub use playback::{MemberAtStep, Playback, PlaybackStep, RecordAtStep, ReplicaAtStep, StepTable};
+pub use resources::{MachineUse, Resources};
 use serde::{Deserialize, Serialize};
 pub use sites::{
     Divergence, ExposurePoint, ExposureTrack, Failover, GroupAccount, MirrorFigures, SiteFigures, SiteLoss,

@@ -78,6 +78,9 @@ pub struct Figures {
     /// Bytes that crossed from one rack to another; absent without racks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cross_rack_bytes: Option<CrossRackBytes>,
+    /// How busy the machines were.
+    #[serde(default, skip_serializing_if = "super::Resources::is_empty")]
+    pub resources: super::Resources,
     /// The seed that lost most; absent if none lost any.
     pub worst_loss: Option<WorstSeed>,
     /// Produce latency.
@@ -219,6 +222,20 @@ pub struct Spread {
     pub middle: u64,
     /// The highest value.
     pub most: u64,
+}
+
+impl Spread {
+    /// Of one value for each seed.
+    #[must_use]
+    pub fn of(mut values: Vec<u64>) -> Spread {
+        values.sort_unstable();
+        Spread {
+            seeds: values.len() as u64,
+            least: values.first().copied().unwrap_or(0),
+            middle: values.get(values.len().saturating_sub(1) / 2).copied().unwrap_or(0),
+            most: values.last().copied().unwrap_or(0),
+        }
+    }
 }
 
 /// Writes that a fault slowed.

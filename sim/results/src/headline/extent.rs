@@ -119,6 +119,7 @@ pub(super) fn notes(Scope { artifact, variants }: Scope<'_, '_>) -> Vec<String> 
         readers::gave_up(variants),
         streams::waited_for_input(variants),
         catch_up::sentence(variants).filter(|_| !artifact.is_scaled() && artifact.searches.is_empty()),
+        crate::resources::limits(variants),
         throughput::limit_reached(variants),
         artifact.alerts.as_ref().map(crate::artifact::AlertTrial::sentence),
         crate::assumptions::sentence(&artifact.assumptions),

@@ -92,6 +92,7 @@ impl<'a> Scope<'_, 'a> {
             self.obstacle(ObstacleKind::TooSlow, Rank::Slow, Word::TooSlow),
             self.behind(),
             self.replication_behind(),
+            self.disk_behind(),
             self.failed_transactions(true)
                 .or_else(|| self.failed_sends())
                 .or_else(|| self.failed_transactions(false)),
@@ -250,8 +251,12 @@ impl<'a> Scope<'_, 'a> {
             0 => None,
             others => Some(format!("{} did not keep up either.", format::plural(others, "other variant"))),
         };
-        let cause: Vec<String> =
-            behind.why.iter().map(|why| why.text.clone()).chain(rate).chain(others).collect();
+        let why = match (&behind.why, client.kind) {
+            (Some(why), _) => Some(why.text.clone()),
+            (None, ClientKind::Producer) => variant.limit(),
+            (None, _) => variant.bottleneck(),
+        };
+        let cause: Vec<String> = why.into_iter().chain(rate).chain(others).collect();
         Some(Finding::new(Rank::Slow, Word::TooSlow, Some(variant), &sentence).because(cause.join(" ")))
     }
 
@@ -272,8 +277,18 @@ impl<'a> Scope<'_, 'a> {
             let why = variant.figures.impact.whole.cluster.behind.as_ref();
             let why = why.filter(|why| variant.obstacles().all(|obstacle| obstacle.why != **why))?;
             let sentence = format!("Replication was too slow{}. {why}", with(variant));
-            Some(Finding::new(Rank::Slow, Word::TooSlow, Some(variant), &sentence))
+            Some(
+                Finding::new(Rank::Slow, Word::TooSlow, Some(variant), &sentence)
+                    .because(variant.bottleneck().unwrap_or_default()),
+            )
         })
+    }
+
+    fn disk_behind(self) -> Option<Finding<'a>> {
+        let of_variant = |variant: &&'a Variant| {
+            Some(Finding::new(Rank::Slow, Word::TooSlow, Some(variant), &variant.overloaded_disk()?))
+        };
+        self.variants.iter().find_map(of_variant)
     }
 
     fn failed_sends(self) -> Option<Finding<'a>> {

@@ -97,6 +97,8 @@ pub(super) struct DiskState {
     appended: u64,
     recent: RecentBlocks,
     busy_until: u64,
+    /// Nanoseconds of work that the device was given.
+    pub(crate) busy: u64,
     pub(super) dirty: Dirty,
     faults: Faults,
     rng: Rng,
@@ -114,6 +116,7 @@ impl DiskState {
             appended: 0,
             recent,
             busy_until: 0,
+            busy: 0,
             dirty: Dirty::unlimited(),
             faults,
             rng,
@@ -158,7 +161,12 @@ impl DiskState {
     /// When `op`, begun at `now`, is done.
     pub(super) fn begin(&mut self, now: u64, op: &DiskOp) -> u64 {
         self.time_is(now);
+        if let DiskOp::Append { .. } = op {
+            self.busy =
+                self.busy.saturating_add(transfer_nanos(op.bytes(), self.settings.write_bytes_per_second));
+        }
         if let Some(extra) = self.faults.slows(op) {
+            self.busy = self.busy.saturating_add(extra);
             let cost = extra.saturating_add(self.cost(op));
             return self.queue(now, op, cost);
         }
@@ -201,6 +209,8 @@ impl DiskState {
             }
         };
         let sync = self.settings.sync.draw(&mut self.rng);
+        // The bytes were counted when they were appended.
+        self.busy = self.busy.saturating_add(sync);
         sync.saturating_add(transfer_nanos(flushed, self.settings.write_bytes_per_second))
     }
 

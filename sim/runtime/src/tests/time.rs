@@ -22,7 +22,7 @@ fn requests_queue_on_the_processor() {
     for _ in 0..3 {
         let (told, platform) = (Rc::clone(&seen), simulation.platform(host));
         simulation.spawn(host, "request", async move {
-            platform.clock().work(10).await;
+            platform.clock().work(request(10)).await;
             see(&told, &platform, "done");
         });
     }
@@ -36,7 +36,7 @@ fn free_work_does_not_even_yield() {
     let platform = simulation.platform(host);
     simulation.spawn(host, "free", async move {
         for _ in 0..100 {
-            platform.clock().work(1000).await;
+            platform.clock().work(request(1000)).await;
         }
     });
     simulation.run_until(millis(1));
@@ -214,4 +214,8 @@ fn directories_and_files_are_listed_in_order() {
     });
     simulation.run_until(millis(1));
     assert_eq!(words(&seen), [r#"["a", "b", "b-c"] [("10", 3), ("2", 3)]"#]);
+}
+
+fn request(bytes: usize) -> tribunal_engine::driver::Work {
+    tribunal_engine::driver::Work { bytes, arrived: tribunal_engine::time::Instant::START, connection: None }
 }

@@ -100,6 +100,12 @@ pub enum Quantity {
     Reordered(String),
     /// The acknowledged records of a topic that one site has and another lacks after failovers.
     Diverged(String),
+    /// The share of the time in which the processor of the busiest broker worked.
+    ProcessorUse,
+    /// The same of its disk.
+    DiskUse,
+    /// The same of its network, in the busier direction.
+    NetworkUse,
     /// How many watchdogs report something.
     Slow,
     /// From the start of a fault to its end.
@@ -465,6 +471,30 @@ pub(super) const TABLE: &[Row] = &[
         false,
         "time from the first to the last acknowledgement of a lost record"
     ),
+    row!(
+        "processor-use",
+        ProcessorUse,
+        Nothing,
+        Share,
+        false,
+        "use of the processor of the busiest broker; without a window, the highest of the averages outside faults and during each fault"
+    ),
+    row!(
+        "disk-use",
+        DiskUse,
+        Nothing,
+        Share,
+        false,
+        "the same of its disk; above 100% if writes pile up in the page cache"
+    ),
+    row!(
+        "network-use",
+        NetworkUse,
+        Nothing,
+        Share,
+        false,
+        "the same of its network, in the busier direction"
+    ),
     row!("count", Violations, Guarantee, Count, false, "number of violations of the guarantee"),
     row!(
         "slow",
@@ -561,6 +591,9 @@ impl Quantity {
             Some(Metric::EndToEnd) => matches!(window, Window::Of(_)),
             None if matches!(self, Quantity::RecordsPerSecond | Quantity::BytesPerSecond) => {
                 matches!(window, Window::Of(_) | Window::ByEnd)
+            }
+            None if matches!(self, Quantity::ProcessorUse | Quantity::DiskUse | Quantity::NetworkUse) => {
+                !matches!(window, Window::Of(_))
             }
             None => *window == Window::ByEnd,
         }

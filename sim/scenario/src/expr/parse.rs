@@ -123,7 +123,7 @@ fn windowed(expr: Expr, window: Window, start: usize, at: Range<usize>) -> Resul
         None => Ok(Expr::Within(Box::new(expr), window)),
         Some(message) => Err(TextProblem::new(codes::BAD_EXPRESSION, start..at.end, message)
             .label("this window does not apply here")
-            .help("`outside faults`, `during FAULT` and `of PRODUCER` go with `produce`, `of CONSUMER` with `end-to-end`, `of PRODUCER` also with throughput, `by end` with everything else")),
+            .help("`outside faults`, `during FAULT` and `of PRODUCER` go with `produce`, `of CONSUMER` with `end-to-end`, `of PRODUCER` also with throughput, the first two also with the use of resources, `by end` with everything else")),
     }
 }
 

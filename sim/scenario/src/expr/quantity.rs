@@ -175,6 +175,9 @@ fn max(tokens: &mut Tokens<'_>) -> Result<MaxOf, TextProblem> {
         Quantity::Max(_)
         | Quantity::Percentile(..)
         | Quantity::Time
+        | Quantity::ProcessorUse
+        | Quantity::DiskUse
+        | Quantity::NetworkUse
         | Quantity::RecordsPerSecond
         | Quantity::BytesPerSecond => Err(TextProblem::new(
             codes::BAD_EXPRESSION,

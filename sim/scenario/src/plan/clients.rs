@@ -87,7 +87,8 @@ impl<'a> Client<'a> {
     }
 
     /// The first word of its table: `producer` for `[producer.shop]`.
-    pub(crate) fn kind(self) -> &'static str {
+    #[must_use]
+    pub fn kind(self) -> &'static str {
         match self {
             Client::Producer(_) => "producer",
             Client::Consumer(_) => "consumer",

@@ -55,6 +55,7 @@ use tribunal_engine::config::{BrokerConfig, Properties, TopicConfig};
 use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::variant::ProtocolVariant;
 
+use super::distribution::Distribution;
 use super::expect::Expectation;
 use super::profile::{CpuModel, DiskModel, NetworkModel, Profile};
 use super::seeds::SeedSet;
@@ -247,6 +248,8 @@ pub struct ClusterPlan {
     pub racks: Option<Racks>,
     /// The network between any two hosts that are not in the same rack.
     pub network: NetworkModel,
+    /// The one-way latency between clients and brokers, if it is not that of the network.
+    pub client_latency: Option<Distribution>,
     /// What work costs on a broker.
     pub cpu: CpuModel,
     /// The disk of each broker.
@@ -283,6 +286,14 @@ impl Mode {
 pub const FIRST_CONTROLLER: i32 = 100;
 
 impl ClusterPlan {
+    /// The latency of its slowest links.
+    #[must_use]
+    pub fn slowest_latency(&self) -> Distribution {
+        self.client_latency
+            .filter(|own| own.max() > self.network.latency.max())
+            .unwrap_or(self.network.latency)
+    }
+
     /// Ids of the controllers, ascending; of brokers too, in combined mode.
     pub fn controller_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         let first = match self.mode {

@@ -95,7 +95,7 @@ impl Plan {
                 table.mean_rate(load) * f64::from(table.count) * record
             })
             .sum();
-        let round_trip = self.cluster.network.latency.at(0.5).as_secs_f64() * 2.0;
+        let round_trip = self.cluster.slowest_latency().at(0.5).as_secs_f64() * 2.0;
         let seconds = bytes_per_second * load.as_secs_f64() / window as f64 * round_trip;
         Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(load)
     }

@@ -32,7 +32,7 @@ impl Plan {
     pub fn recovery_time(&self) -> Duration {
         let broker = &self.cluster.config;
         let quorum = broker.quorum.fetch_timeout + broker.quorum.election_timeout;
-        let travel = self.cluster.network.latency.max() * 2 * ROUND_TRIPS;
+        let travel = self.cluster.slowest_latency().max() * 2 * ROUND_TRIPS;
         let clients = self.clients().map(|client| self.time_to_resume(client)).max().unwrap_or_default();
         // Meanwhile a leader may wait for a controller that is gone.
         let clients = clients.max(broker.controller_socket_timeout);

@@ -172,7 +172,7 @@ impl Plan {
 
     /// The round trip that nine of ten messages keep to.
     pub fn round_trip(&self) -> Duration {
-        self.cluster.network.latency.at(0.9) * 2
+        self.cluster.slowest_latency().at(0.9) * 2
     }
 
     /// How long a write takes that needs so many round trips, with a sync in each if logs are synced.

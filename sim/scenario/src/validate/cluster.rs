@@ -3,7 +3,7 @@
 use tribunal_engine::config::{BrokerConfig, Scope};
 use tribunal_engine::variant::ProtocolVariant;
 
-use super::{Marks, version};
+use super::{Marks, hardware, version};
 use crate::diagnostic::{Sink, Span, TextProblem};
 use crate::limits::{BROKERS_MAX, CONTROLLERS_MAX};
 use crate::plan::{ClusterPlan, Mode, OnPowerLoss, Setting};
@@ -54,6 +54,14 @@ pub(super) const CLUSTER: &TableKeys = &TableKeys::new(
         Key::new("latency", Type::Distribution, "One-way network latency of each message: \"0.3ms..1.5ms\"")
             .otherwise("from the profile")
             .note("With racks, it applies within a rack."),
+        Key::new("client-latency", Type::Distribution, "One-way latency between any client and the brokers")
+            .otherwise("as between brokers"),
+        Key::new(
+            "bandwidth",
+            Type::BYTE_RATE,
+            "Network bandwidth of each broker, in each direction: \"625MB/s\"",
+        )
+        .otherwise("from the profile"),
         Key::new(
             "racks",
             Type::Names("list of strings"),
@@ -82,6 +90,7 @@ pub(super) const CLUSTER: &TableKeys = &TableKeys::new(
         .note("[Four other values](../scenario-format.md#protocols) are not bugs."),
         Key::new("data-per-broker", Type::SIZE, "Data that each broker already holds: \"2TB\"")
             .note("It is not simulated. [Reassignments](../rehearse.md#rehearse-an-operation) are extrapolated to it."),
+        Key::new("cpu", Type::Table(hardware::CPU), "[cluster.cpu]"),
         Key::new("disk", Type::Table(DISK), "[cluster.disk]"),
         PROPERTIES_FILE,
         PROPERTIES,
@@ -97,6 +106,8 @@ pub(super) const DISK: &TableKeys = &TableKeys::new(
     "`[cluster.disk]`",
     &[
         Key::new("fsync", Type::Distribution, "How long a flush takes").otherwise("from the profile"),
+        Key::new("bandwidth", Type::BYTE_RATE, "How fast the disk writes: \"250MB/s\"")
+            .otherwise("from the profile"),
         Key::new(
             "on-power-loss",
             Type::Word(|| OnPowerLoss::NAMED.iter().map(|(name, _)| *name).collect()),
@@ -143,10 +154,11 @@ pub(super) fn cluster(
     let mode = mode(sink, &section);
     let controllers = controllers(sink, &section, mode, brokers);
     let profile = profile(sink, &section);
-    let latency = section.distribution(sink, "latency");
+    let [latency, client_latency] = ["latency", "client-latency"].map(|key| section.distribution(sink, key));
     let (name, protocol) = protocol(sink, &section);
-    let (fsync, on_power_loss, dirty_limit) = disk(sink, &section);
     let data_per_broker = section.quantity(sink, "data-per-broker", "a size", ["GB", "TB"], units::data_size);
+    let (disk, on_power_loss, dirty_limit) = disk(sink, &section, profile.disk);
+    let (cpu, bandwidth) = (hardware::cpu(sink, &section, profile.cpu), hardware::bandwidth(sink, &section));
     let mut given = Given::written(sink, &section, Scope::Broker);
     let kafka = version::of_cluster(sink, &section, &given);
     given.version = kafka.version;
@@ -174,10 +186,11 @@ pub(super) fn cluster(
                 profile,
                 network: NetworkModel {
                     latency: latency.unwrap_or(profile.network.latency),
-                    ..profile.network
+                    bandwidth: bandwidth.unwrap_or(profile.network.bandwidth),
                 },
-                cpu: profile.cpu,
-                disk: DiskModel { fsync: fsync.unwrap_or(profile.disk.fsync), ..profile.disk },
+                client_latency,
+                cpu,
+                disk,
                 on_power_loss,
                 dirty_limit,
                 data_per_broker,
@@ -252,13 +265,12 @@ fn protocol(sink: &mut Sink<'_>, section: &Section<'_>) -> Protocol {
     (name, *variant)
 }
 
-fn disk(
-    sink: &mut Sink<'_>,
-    cluster: &Section<'_>,
-) -> (Option<crate::distribution::Distribution>, OnPowerLoss, u64) {
+fn disk(sink: &mut Sink<'_>, cluster: &Section<'_>, profile: DiskModel) -> (DiskModel, OnPowerLoss, u64) {
     let mut on_power_loss = OnPowerLoss::UnsyncedSuffix;
-    let Some(entry) = cluster.table(sink, "disk") else { return (None, on_power_loss, DIRTY_LIMIT_DEFAULT) };
-    let Kind::Table(table) = &entry.node.kind else { return (None, on_power_loss, DIRTY_LIMIT_DEFAULT) };
+    let Some(entry) = cluster.table(sink, "disk") else {
+        return (profile, on_power_loss, DIRTY_LIMIT_DEFAULT);
+    };
+    let Kind::Table(table) = &entry.node.kind else { return (profile, on_power_loss, DIRTY_LIMIT_DEFAULT) };
     let section = Section { path: "cluster.disk", table, head: entry.key_span };
     section.check_keys(sink, DISK);
     let name = section.word(sink, "on-power-loss", DISK);
@@ -266,5 +278,9 @@ fn disk(
         on_power_loss = *named;
     }
     let dirty_limit = section.quantity(sink, "dirty-limit", "a size", ["MiB", "GiB"], units::size);
-    (section.distribution(sink, "fsync"), on_power_loss, dirty_limit.unwrap_or(DIRTY_LIMIT_DEFAULT))
+    let model = DiskModel {
+        fsync: section.distribution(sink, "fsync").unwrap_or(profile.fsync),
+        bandwidth: hardware::bandwidth(sink, &section).unwrap_or(profile.bandwidth),
+    };
+    (model, on_power_loss, dirty_limit.unwrap_or(DIRTY_LIMIT_DEFAULT))
 }

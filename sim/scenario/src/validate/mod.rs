@@ -13,6 +13,7 @@ mod database;
 pub(super) mod disk;
 mod fault;
 mod group;
+mod hardware;
 mod hosts;
 mod injection;
 mod keys;

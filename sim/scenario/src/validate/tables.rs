@@ -1,8 +1,8 @@
 //! Every table of the format, to look up a key whose table is not known.
 
 use super::{
-    TOP, cluster, connector, content, database, fault, injection, keys, load, rate, run, sites, steps,
-    stream, topic, transaction,
+    TOP, cluster, connector, content, database, fault, hardware, injection, keys, load, rate, run, sites,
+    steps, stream, topic, transaction,
 };
 use crate::schema::TableKeys;
 use crate::{action, matrix, read};
@@ -10,7 +10,16 @@ use crate::{action, matrix, read};
 /// Every table, in the order of the reference.
 #[must_use]
 pub fn tables() -> Vec<&'static TableKeys> {
-    let general = [TOP, run::EXPECT, run::RUN, matrix::MATRIX, cluster::CLUSTER, cluster::DISK, topic::TOPIC];
+    let general = [
+        TOP,
+        run::EXPECT,
+        run::RUN,
+        matrix::MATRIX,
+        cluster::CLUSTER,
+        hardware::CPU,
+        cluster::DISK,
+        topic::TOPIC,
+    ];
     let producers = [load::PRODUCER, content::TIME, rate::RATE_STEP, keys::KEYS, transaction::TRANSACTION];
     let readers = [load::CONSUMER, transaction::TO, stream::STREAM];
     let connectors =
@@ -42,6 +51,7 @@ pub(crate) fn elsewhere(key: &str) -> Option<String> {
         ("in [run]", run::RUN),
         ("in [cluster]", cluster::CLUSTER),
         ("in [cluster.disk]", cluster::DISK),
+        ("in [cluster.cpu]", hardware::CPU),
         ("in [topic.NAME]", topic::TOPIC),
         ("in [producer.NAME]", load::PRODUCER),
         ("in [consumer.NAME]", load::CONSUMER),
@@ -124,6 +134,7 @@ mod tests {
             (run::RUN, "@".to_owned()),
             (cluster::CLUSTER, "[cluster]\n@".to_owned()),
             (cluster::DISK, "[cluster.disk]\n@".to_owned()),
+            (hardware::CPU, "[cluster.cpu]\n@".to_owned()),
             (load::PRODUCER, sending("@")),
             (rate::RATE_STEP, producer("rate = [{ from = '1s', rate = '5/s', @ }]")),
             (keys::KEYS, sending("keys = { distinct = 5, @ }")),

@@ -74,7 +74,7 @@ mod tests {
     fn a_timeout_below_the_round_trip_explains_a_cluster_that_does_not_work() {
         let mut sample = Sample::new();
         let linger = sample.plan.cluster.config.quorum.append_linger;
-        let round_trip = sample.plan.cluster.network.latency.at(0.9) * 2;
+        let round_trip = sample.plan.cluster.slowest_latency().at(0.9) * 2;
         // The answer waits for the other controllers, too.
         let answered = round_trip * 3 + linger + Duration::from_millis(10);
         for (timeout, is_allowed) in [(round_trip + linger, true), (answered, false)] {

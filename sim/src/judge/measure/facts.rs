@@ -5,11 +5,12 @@ use std::time::Duration;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
+use tribunal_results::resources::Resource;
 use tribunal_scenario::Guarantee;
 use tribunal_scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
 use tribunal_scenario::metric::KafkaMetric;
 
-use super::{GroupFigures, Latencies, Measured, Throughput};
+use super::{GroupFigures, Latencies, Measured, Throughput, resources};
 use crate::evidence::view::{ClusterEventKind, GroupView, PartitionView};
 use crate::run::RunOutcome;
 
@@ -226,6 +227,9 @@ impl Facts for RunFacts<'_> {
             Quantity::Sampled(metric) => self.sampled(*metric, |_, later| later),
             Quantity::Lost => self.measured.lost.map(Value::Count),
             Quantity::CrossRackBytes => self.run.between_racks.map(|traffic| Value::Count(traffic.total())),
+            Quantity::ProcessorUse => resources::value(&self.measured.resources, Resource::Processor, window),
+            Quantity::DiskUse => resources::value(&self.measured.resources, Resource::Disk, window),
+            Quantity::NetworkUse => resources::value(&self.measured.resources, Resource::Network, window),
             Quantity::LostBy(fault) => self.measured.lost_by_fault.get(fault).copied().map(Value::Count),
             Quantity::Slow => self.measured.alarms.as_ref().map(|alarms| Value::Count(alarms.len() as u64)),
             Quantity::LostWindow => self.measured.lost_window.map(Value::Duration),

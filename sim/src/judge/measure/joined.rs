@@ -126,6 +126,7 @@ impl Measured {
             }
         }
         self.counts.add(&site.counts);
+        self.resources.add(&site.resources);
         self.latency.add(&site.latency);
         self.unanswered.add(&site.unanswered);
         self.transactions.add(&site.transactions);

@@ -38,6 +38,7 @@ mod outage_setting;
 mod pauses;
 mod recovery;
 mod refusals;
+mod resources;
 mod sends;
 mod sites;
 mod streams;
@@ -75,7 +76,7 @@ pub use transactions::TransactionCounts;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 use tribunal_results::Explanation;
-use tribunal_results::artifact::Impact;
+use tribunal_results::artifact::{Impact, Resources};
 use tribunal_scenario::expr::Window;
 use tribunal_scenario::{Guarantee, Plan};
 
@@ -231,6 +232,8 @@ pub struct Measured {
     pub impact: Impact,
     /// When they did.
     pub client_events: Vec<ClientEvents>,
+    /// How busy the machines were.
+    pub resources: Resources,
     /// What crossed racks, if there are some.
     pub between_racks: Option<RackTraffic>,
     /// The stream processing applications, by the name of their table.
@@ -370,7 +373,8 @@ fn measure_site(plan: &Plan, run: &RunOutcome) -> Measured {
     let recoveries = blame::with_late_outages(plan, run, at_once, (&partitions, &steps), usual);
     let losses = run.finding(Guarantee::NoAckedRecordLost).filter(|finding| finding.checked > 0);
     let (end_to_end, missed) = end_to_end::measure(plan, run, &started, end);
-    let (latency, unanswered) = latency_of(plan, run, end, (&recoveries, &partitions), &started);
+    let felt = all_felt(plan, run, end, (&recoveries, &partitions));
+    let (latency, unanswered) = latency_of(run, end, &felt, &started);
     let mut measured = Measured {
         load,
         end,
@@ -395,6 +399,7 @@ fn measure_site(plan: &Plan, run: &RunOutcome) -> Measured {
         groups: group::measure(plan, run, end),
         lost: losses.map(Finding::violated),
         lost_window: losses.map(loss::window),
+        resources: resources::measure(plan, &run.metrics.usage, load, &felt),
         between_racks: run.between_racks,
         streams: streams::of(plan, run),
         connectors: connectors::of(plan, run),
@@ -481,22 +486,29 @@ fn started(plan: &Plan, run: &RunOutcome) -> Started {
     started
 }
 
-/// Of acknowledged sends, and so far of those without an answer.
-fn latency_of(
+/// When each firing was felt, with the name of its fault.
+fn all_felt<'a>(
     plan: &Plan,
-    run: &RunOutcome,
+    run: &'a RunOutcome,
     end: Instant,
     (recoveries, outages): (&[FaultRecovery], &Outages),
+) -> Vec<(&'a str, Span)> {
+    let recovery = by_firing(recoveries);
+    let of_firing = |fault: &'a FaultRecord| {
+        Some((fault.name.as_str(), felt(plan, fault, end, (recovery(fault), outages))?))
+    };
+    run.faults.iter().filter_map(of_firing).collect()
+}
+
+/// Of acknowledged sends, and so far of those without an answer.
+fn latency_of(
+    run: &RunOutcome,
+    end: Instant,
+    faults: &[(&str, Span)],
     started: &Started,
 ) -> (ProduceLatency, ProduceLatency) {
-    let recovery = by_firing(recoveries);
-    let faults: Vec<(&str, Span)> = run
-        .faults
-        .iter()
-        .filter_map(|fault| Some((fault.name.as_str(), felt(plan, fault, end, (recovery(fault), outages))?)))
-        .collect();
     let (mut latency, mut unanswered) = (ProduceLatency::default(), ProduceLatency::default());
-    for (fault, _) in &faults {
+    for (fault, _) in faults {
         latency.during.entry((*fault).to_owned()).or_default();
     }
     let table = |producer: &ProducerInfo| producer.table.clone();

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::NodeId;
-use tribunal_runtime::{HostId, Latency, LineSink, NetworkSettings, RuntimeSettings, Simulation};
+use tribunal_runtime::{
+    HostId, HostSettings, Latency, LineSink, NetworkSettings, RuntimeSettings, Simulation,
+};
 use tribunal_scenario::Plan;
-use tribunal_scenario::plan::{Client, Network};
+use tribunal_scenario::plan::{Client, FIRST_CONTROLLER, Network};
 
 use super::sites::in_site;
 use super::{OPERATOR, host_name, models};
@@ -38,20 +40,35 @@ pub(super) fn simulation(plan: &Plan, seed: u64, trace: Option<LineSink>) -> Sim
 impl Machines {
     /// Adds the hosts of a site.
     pub(super) fn add(mut simulation: Simulation, plan: &Plan, clients: &[String]) -> Machines {
-        let (machine, buffers) =
-            (models::host(&plan.cluster), models::node_buffers(&plan.cluster.properties));
+        let buffers = models::node_buffers(&plan.cluster.properties);
         let mut nodes = BTreeMap::new();
         for id in plan.cluster.broker_ids().chain(plan.cluster.controller_ids()) {
+            let machine = models::host(&plan.cluster, id.0 < FIRST_CONTROLLER);
             let host = *nodes
                 .entry(id)
-                .or_insert_with(|| simulation.add_host(&in_site(plan, &host_name(id)), machine.clone()));
+                .or_insert_with(|| simulation.add_host(&in_site(plan, &host_name(id)), machine));
             simulation.set_socket_buffers(host, buffers);
             simulation.limit_dirty_bytes(host, plan.cluster.dirty_limit);
         }
-        let names = clients.iter().map(String::as_str).chain([OPERATOR]);
-        let clients = names
-            .map(|name| (name.to_owned(), simulation.add_host(&in_site(plan, name), models::client_host())))
+        let mut clients: BTreeMap<String, HostId> = clients
+            .iter()
+            .map(|name| (name.clone(), simulation.add_host(&in_site(plan, name), models::client_host())))
             .collect();
+        let mut hosts = nodes.values().chain(clients.values()).copied();
+        if let Some(first) = hosts.next().filter(|_| plan.cluster.cpu.is_shared) {
+            hosts.for_each(|host| simulation.share_processor(first, host));
+        }
+        // The final read is no part of the load.
+        clients.insert(
+            OPERATOR.to_owned(),
+            simulation.add_host(&in_site(plan, OPERATOR), HostSettings::default()),
+        );
+        if let Some(latency) = plan.cluster.client_latency.map(models::latency) {
+            let [nodes, clients] =
+                [nodes.values().copied().collect::<Vec<_>>(), clients.values().copied().collect()];
+            simulation.set_latency(&nodes, &clients, latency);
+            simulation.set_latency(&clients, &nodes, latency);
+        }
         let mut machines = Machines { simulation, nodes, clients };
         machines.set_client_buffers(plan);
         let placed = racks_of(plan, (&machines.nodes, &machines.clients));

@@ -16,6 +16,7 @@ mod sampler;
 mod scraper;
 mod sites;
 mod speeds;
+mod usage;
 mod witness;
 mod world;
 
@@ -271,6 +272,7 @@ impl Cluster {
         loop {
             watch::go_on();
             self.all().for_each(|site| site.sampler.read_clients(self.now(), &site.recorder.view()));
+            self.all().for_each(|site| site.read_usage(false));
             let piece = self
                 .all()
                 .map(|site| site.sampler.next())
@@ -368,6 +370,7 @@ impl Cluster {
 
     /// Writes down what the scenario does.
     pub fn note_fault(&self, what: ClusterEventKind) {
+        self.all().for_each(|site| site.read_usage(true));
         self.tell_other_sites(&what);
         self.note(None, what);
     }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use tribunal_engine::config::{Properties, Scope};
 use tribunal_engine::time::Duration;
 use tribunal_runtime::{
-    CpuSettings, DiskFault, DiskScope, DiskSettings, HostBuffers, HostSettings, Latency, NetworkSettings,
-    PowerLoss, SocketBuffers,
+    CodecTime, CpuSettings, DiskFault, DiskScope, DiskSettings, HostBuffers, HostSettings, Latency,
+    NetworkSettings, Pauses, PowerLoss, SocketBuffers,
 };
 use tribunal_scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use tribunal_scenario::distribution::Distribution;
@@ -24,12 +24,20 @@ pub(super) fn network(model: &NetworkModel) -> NetworkSettings {
     NetworkSettings { latency: latency(model.latency), ..NetworkSettings::default() }
 }
 
-pub(super) fn host(cluster: &ClusterPlan) -> HostSettings {
+/// Only brokers pause: a controller's heap is small.
+pub(super) fn host(cluster: &ClusterPlan, is_broker: bool) -> HostSettings {
+    let pauses = cluster.cpu.pauses.filter(|_| is_broker);
     HostSettings {
         cpu: CpuSettings {
             cost_per_request: Duration::from_nanos(cluster.cpu.nanos_per_request),
             picoseconds_per_byte: cluster.cpu.nanos_per_kib * 1000 / 1024,
             slowdown: 1.0,
+            cores: cluster.cpu.cores,
+            codecs: CodecTime::OnOneCore,
+            pauses: pauses.map(|(length, gap)| Pauses {
+                length: latency(length),
+                gap: latency(Distribution::Range(gap)),
+            }),
         },
         disk: DiskSettings {
             operation: PAGE_CACHE_OPERATION,
@@ -42,9 +50,12 @@ pub(super) fn host(cluster: &ClusterPlan) -> HostSettings {
     }
 }
 
-/// Clients' machines cost no time: the cluster is on trial, not they.
+/// Only codecs take time on a client's machine.
 pub(super) fn client_host() -> HostSettings {
-    HostSettings::default()
+    HostSettings {
+        cpu: CpuSettings { codecs: CodecTime::Blocking, ..CpuSettings::default() },
+        ..HostSettings::default()
+    }
 }
 
 /// A broker's other connections carry little, so all that it opens get the buffers of a follower.

@@ -208,6 +208,11 @@ impl Sampler {
         }
     }
 
+    /// The readings of the machines.
+    pub(super) fn usage(&self) -> std::cell::RefMut<'_, crate::evidence::usage::Readings> {
+        std::cell::RefMut::map(self.samples.borrow_mut(), |samples| &mut samples.usage)
+    }
+
     /// Takes the samples out.
     pub(in crate::run) fn finish(&self) -> Samples {
         self.samples.take()

@@ -133,6 +133,7 @@ impl Client {
         while next < self.load.stop_at.get() && self.comes_to(next, &platform, &mut sends).await {
             let record = self.draft(platform.clock().now(), next);
             sends.push(told(record.id, &self.config, record.send(&producer)));
+            platform.clock().finish_codecs().await;
             next = self.after(next);
         }
         let flush = async {
@@ -288,6 +289,7 @@ impl Client {
             let record = self.draft(platform.clock().now(), next);
             self.load.sent_in(number, record.id);
             sends.push(told(record.id, &self.config, record.send_in(&transaction)));
+            platform.clock().finish_codecs().await;
             next = self.after(next);
         }
         // What is sent is sent: an application that changes its mind looks at the answers first.

@@ -145,6 +145,9 @@ impl Table<'_> {
         self.of_clients(&Variant::stream_rows(variants));
         self.of_clients(&Variant::connector_rows(variants));
         self.of_clients(&Variant::site_rows(variants));
+        for (name, cells) in Variant::resource_rows(variants) {
+            self.push(&name, cells);
+        }
         for (name, cells) in Variant::cross_rack_rows(variants) {
             self.push(name, cells.into_iter().map(Some));
         }

@@ -4,6 +4,7 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
+use tribunal_load::beside::calibrate;
 use tribunal_load::generated::{self, Driver, Generated, Overrides};
 use tribunal_load::real::{Cluster, Faults, HookFile, Options, Prepared};
 use tribunal_load::{Access, set_duration};
@@ -19,6 +20,7 @@ const STEP: Duration = Duration::from_secs(20);
 const BOUND: &str = "p99(produce) < 1s";
 /// Variants are ranked by latency from so many runs on.
 const REPEAT: u64 = 3;
+const PROBE_WARM_UP: Duration = Duration::from_secs(1);
 const RATE_MAX: f64 = 1e9;
 const RECORD_BYTES_MAX: u64 = 64 << 20;
 const DURATION_MAX: Duration = Duration::from_secs(744 * 3_600);
@@ -118,13 +120,22 @@ pub(super) fn prepare(
         duration: arguments.duration,
         size: arguments.record_size,
     };
-    let (is_written, brokers) = (written.is_some(), cluster.brokers.len());
+    let (is_written, calibrates, brokers) =
+        (written.is_some(), arguments.calibrate.is_some(), cluster.brokers.len());
     let (name, generated) = match workload {
         Some(file) => (
             files::stem(&file.to_string_lossy()),
             generated::open_messaging(file, &driver, brokers, overrides).map_err(io::Error::other)?,
         ),
         None if is_written => (String::new(), Generated::default()),
+        None if calibrates => (
+            "calibration".to_owned(),
+            Generated {
+                text: calibrate::probes(brokers),
+                warm_up: Some(PROBE_WARM_UP),
+                ..Generated::default()
+            },
+        ),
         None => ("standard-load".to_owned(), generated::standard(brokers, arguments.watch, overrides)),
     };
     let loaded = written.map_or_else(|| tribunal_scenario::parse(&name, &generated.text), Ok);
@@ -137,8 +148,11 @@ pub(super) fn prepare(
     if let Some(duration) = arguments.duration.or(bound.as_ref().map(|_| STEP)) {
         set_duration(&mut scenario, duration);
     }
+    if calibrates {
+        calibrate::lengthen(&mut scenario);
+    }
     for plan in &mut scenario.variants {
-        if let Some(Rate(rate)) = arguments.rate.or((!is_written)
+        if let Some(Rate(rate)) = arguments.rate.or((!is_written && !calibrates)
             .then_some(Rate((!generated.is_unlimited || bound.is_some()).then_some(generated.rate))))
         {
             plan.set_rate(rate);
@@ -157,7 +171,7 @@ pub(super) fn prepare(
         repeat: if bound.is_some() {
             1
         } else {
-            arguments.repeat.unwrap_or(if variants.len() > 1 { REPEAT } else { 1 })
+            arguments.repeat.unwrap_or(if variants.len() > 1 && !calibrates { REPEAT } else { 1 })
         },
         variants,
         warm_up: arguments.warm_up.or(generated.warm_up.filter(|_| bound.is_none())),
@@ -170,6 +184,7 @@ pub(super) fn prepare(
             () if arguments.no_faults || bound.is_some() => Faults::None,
             () => Faults::Injected(hooks),
         },
+        optional: calibrates.then_some(calibrate::OPTIONAL),
         bound,
         prefix: arguments.prefix.clone(),
         max_bytes: arguments.max_bytes,

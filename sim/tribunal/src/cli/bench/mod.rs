@@ -1,5 +1,6 @@
 //! `tribunal bench`: a scenario on a real cluster.
 
+mod calibrate;
 mod input;
 mod progress;
 mod text;
@@ -11,6 +12,7 @@ use std::time::Duration;
 
 use clap::Args;
 pub(super) use text::{rates, sections};
+use tribunal_load::beside::{Hardware, Simulator};
 use tribunal_load::real::{self, Cluster, Leftovers, Measured, Prepared};
 use tribunal_load::{Bound, Interrupts};
 use tribunal_results::format;
@@ -32,6 +34,7 @@ Examples:
   tribunal bench my-scenario.toml --bootstrap kafka:9093 --client client.properties --hooks hooks.toml
   tribunal bench --bootstrap localhost:9092 --watch
   tribunal bench --bootstrap localhost:9092 --find-rate 'p99(produce) < 50ms'
+  tribunal bench --bootstrap localhost:9092 --calibrate mine.toml
   tribunal bench workload.yaml --driver kafka.yaml --bootstrap localhost:9092 --rate 5000/s --duration 1m
 
 It prints a plan and asks before it writes. It creates its own topics and groups, and deletes them at the end.
@@ -61,6 +64,17 @@ pub(super) struct Arguments {
     /// Search for the highest rate that meets a bound, such as 'p99(produce) < 50ms'
     #[arg(long, value_name = "BOUND", conflicts_with = "repeat")]
     find_rate: Option<Bound>,
+    /// Measure the hardware with short probes, and write a profile that scenarios can include
+    #[arg(long, value_name = "FILE", conflicts_with_all = [
+        "file", "watch", "no_faults", "find_rate", "rate", "record_size", "variant", "profile", "no_simulation", "json", "junit", "fail_on", "clean",
+    ])]
+    calibrate: Option<PathBuf>,
+    /// Simulate the load with a profile that --calibrate has written
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["no_simulation", "watch"])]
+    profile: Option<PathBuf>,
+    /// Do not simulate the load after measuring it
+    #[arg(long)]
+    no_simulation: bool,
     /// Time under load, instead of the file's. With --find-rate, that of a step: 20s by default
     #[arg(long, value_name = "DURATION", value_parser = input::duration)]
     duration: Option<Duration>,
@@ -136,6 +150,8 @@ fn measure(
     suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
+    let hardware = arguments.profile.as_deref().map(Hardware::read).transpose().map_err(io::Error::other)?;
+    arguments.calibrate.as_deref().map(calibrate::check_target).transpose()?;
     let Some((prepared, warnings)) = input::prepare(arguments, streams)? else { return Ok(Exit::Usage) };
     let plan =
         text::plan(&prepared.plan(), if arguments.dry_run { streams.style } else { streams.err_style });
@@ -163,7 +179,20 @@ fn measure(
         &|progress| shown.show(progress),
     );
     shown.finish();
-    let exit = result.map(|measured| conclude(arguments, measured, &folder, suites, streams));
+    let exit = result.map(|mut measured| {
+        let Measured { scenario, observed, artifact, .. } = &mut measured;
+        let simulator =
+            Simulator { scenario, observed, jobs: super::outcome::cores(), interrupts: &interrupts };
+        if let Some(file) = &arguments.calibrate {
+            return calibrate::conclude(file, simulator, artifact, streams);
+        }
+        let simulates = !arguments.no_simulation && !arguments.watch && interrupts.count() == 0;
+        if let Some(bench) = artifact.bench.as_mut().filter(|_| simulates) {
+            writeln!(streams.err, "Simulating the same load. Ctrl-C or --no-simulation skips that.")?;
+            bench.beside = simulator.beside(&hardware.unwrap_or_default());
+        }
+        conclude(arguments, measured, &folder, suites, streams)
+    });
     let is_clean = say_what_is_left(&left, arguments.keep, &cleaner, streams).unwrap_or(false);
     match exit {
         Ok(exit) => Ok(if is_clean { exit? } else { exit?.gravest(Exit::Inconclusive) }),
@@ -224,7 +253,7 @@ fn on_interrupt(is_watching: bool, cleaner: String) -> io::Result<Interrupts> {
 /// Writes and prints the result.
 fn conclude(
     arguments: &Arguments,
-    Measured { scenario, campaign, mut artifact }: Measured,
+    Measured { scenario, campaign, mut artifact, .. }: Measured,
     folder: &Path,
     suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,

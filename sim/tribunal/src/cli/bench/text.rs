@@ -1,6 +1,7 @@
 //! The plan of a measurement, and the tables that only its result has.
 
 use tribunal_results::artifact::Bench;
+use tribunal_results::beside;
 use tribunal_scenario::one_line;
 
 use crate::cli::style::{Style, hanging, pad};
@@ -44,6 +45,11 @@ pub(in crate::cli) fn sections(bench: &Bench, style: Style) -> String {
             draw(&changes, style)
                 + &if more > 0 { format!("and {more} more, see the report\n") } else { String::new() },
         );
+    }
+    if !bench.beside.is_empty() {
+        let table = Some(beside::table(&bench.beside, true)).filter(|table| !table.rows.is_empty());
+        let sentences = hanging(&beside::sentences(&bench.beside).join(" "), 0, style.width);
+        all.push(format!("{}{sentences}\n", table.map(|table| draw(&table, style)).unwrap_or_default()));
     }
     let shown = bench
         .only_shown
