@@ -54,7 +54,7 @@ pub(super) fn count(
         return;
     }
     let mut work = WORK.get();
-    let amount = &mut direction(&mut work)[usize::from(codec.code().unsigned_abs())];
+    let Some(amount) = direction(&mut work).get_mut(usize::from(codec.code().unsigned_abs())) else { return };
     *amount = CodecAmount {
         batches: amount.batches.saturating_add(1),
         bytes: amount.bytes.saturating_add(bytes as u64),

@@ -62,8 +62,15 @@ impl RunArtifact {
 
 impl RateSearch {
     /// Its result, its limit, and what happened at the lowest rate that failed.
-    pub(crate) fn in_full(&self) -> String {
-        [self.sentence()].into_iter().chain(self.lowest_failure()).collect::<Vec<_>>().join(" ")
+    pub(crate) fn in_full(&self, artifact: &RunArtifact) -> String {
+        let shown = artifact.variants.iter().find(|variant| variant.label == self.variant);
+        let bottleneck = shown.and_then(Variant::bottleneck);
+        [self.sentence()]
+            .into_iter()
+            .chain(self.lowest_failure())
+            .chain(bottleneck)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     /// `At 4250/s, producer shop fell behind.`

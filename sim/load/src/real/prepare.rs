@@ -81,9 +81,10 @@ impl Cluster {
         let cores = std::thread::available_parallelism()
             .ok()
             .and_then(|cores| u16::try_from(cores.get().min(256)).ok());
-        let brokers = self.brokers.len() as i64;
+        let survey =
+            block_on(async { crate::survey::read_brokers(&self.kafka(), self.brokers.clone()).await });
         Observed {
-            cluster: toml::toml! { brokers = brokers },
+            cluster: survey.cluster_table(),
             local_cores: cores.filter(|_| self.brokers.iter().all(is_local)),
             runs: Vec::new(),
         }
@@ -171,7 +172,7 @@ impl Prepared {
                 prepared.check_faults(&admin, &plan).await?;
                 match prepared.check_topics(&admin, plan).await {
                     Err(_) if prepared.options.optional == Some(variant) => {
-                        prepared.options.variants.retain(|other| *other != variant)
+                        prepared.options.variants.retain(|other| *other != variant);
                     }
                     checked => checked?,
                 }

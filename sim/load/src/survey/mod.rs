@@ -11,7 +11,7 @@ mod write;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-pub(crate) use read::read;
+pub(crate) use read::{read, read_brokers};
 use tribunal_engine::config::Properties;
 use tribunal_engine::id::TopicName;
 use tribunal_settings::Version;

@@ -85,6 +85,17 @@ impl<P: Platform> Asker<'_, P> {
     }
 }
 
+/// Reads only its brokers and controllers, their settings and their version.
+pub(crate) async fn read_brokers<P: Platform>(kafka: &Kafka<P>, alive: Vec<MetadataBroker>) -> Survey {
+    let brokers = alive.iter().map(|broker| broker.id).collect();
+    let asker = Asker { admin: kafka.admin(), platform: kafka.platform(), brokers };
+    let mut survey = Survey::default();
+    brokers_of(&asker, alive, &[], &mut survey).await;
+    broker_settings(&asker, &mut survey).await;
+    version(&asker, &mut survey).await;
+    survey
+}
+
 /// Reads the cluster, and watches its offsets for `time`.
 pub(crate) async fn read<P: Platform>(
     kafka: &Kafka<P>,
@@ -315,11 +326,11 @@ fn add_groups(groups: impl Iterator<Item = (GroupDescription, (Committed, Commit
             (true, "range") | (false, "uniform") => {}
             (_, "") if members.is_empty() => {}
             (true, "roundrobin") => {
-                settings.push((STRATEGY, "org.apache.kafka.clients.consumer.RoundRobinAssignor"))
+                settings.push((STRATEGY, "org.apache.kafka.clients.consumer.RoundRobinAssignor"));
             }
             (true, "sticky") => settings.push((STRATEGY, "org.apache.kafka.clients.consumer.StickyAssignor")),
             (true, "cooperative-sticky") => {
-                settings.push((STRATEGY, "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"))
+                settings.push((STRATEGY, "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"));
             }
             (false, "range") => settings.push(("group.remote.assignor", "range")),
             _ => own_assignor.push(id.clone()),

@@ -80,9 +80,9 @@ fn config_line(settings: &Properties) -> String {
 }
 
 /// A word that none of these names starts with.
-fn free_prefix<'a>(word: &str, names: impl Iterator<Item = &'a str> + Clone) -> String {
-    let mut prefix = word.to_owned();
-    while names.clone().any(|name| name.starts_with(&format!("{prefix}-"))) {
+fn free_prefix<'a>(word: &str, names: impl Iterator<Item = &'a str>) -> String {
+    let (mut prefix, names) = (word.to_owned(), names.collect::<Vec<_>>());
+    while names.iter().any(|name| name.starts_with(&format!("{prefix}-"))) {
         prefix.push('_');
     }
     prefix
@@ -157,6 +157,15 @@ impl Survey {
             ));
         }
         Ok(tables)
+    }
+
+    /// Only the table `[cluster]`.
+    pub(crate) fn cluster_table(&self) -> toml::Table {
+        let (more, tables, sets, racks, lacking) = Default::default();
+        let mut writer = Writer { survey: self, more: &more, tables, sets, racks, lacking };
+        writer.cluster();
+        let file = writer.tables.text.parse::<toml::Table>().unwrap_or_default();
+        file.get("cluster").and_then(Value::as_table).cloned().unwrap_or_default()
     }
 }
 

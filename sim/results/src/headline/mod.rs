@@ -14,8 +14,8 @@ use std::fmt;
 use rule::{Finding, Rank, Scope};
 
 use crate::artifact::{
-    Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LeastSearch, Outcome, RateSearch,
-    RunArtifact, Subject, Variant,
+    Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LeastSearch, Outcome, RunArtifact, Subject,
+    Variant,
 };
 use crate::comparison::{Answer, Comparison, compare};
 use crate::sends::{failed_of, failures};
@@ -122,7 +122,7 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     }
     let lead = unmet.or_else(|| (!findings.is_empty()).then(|| findings.remove(0)));
     let mut rates: Vec<String> =
-        artifact.rate_searches().filter(|one| one.is_decided()).map(RateSearch::in_full).collect();
+        artifact.rate_searches().filter(|one| one.is_decided()).map(|one| one.in_full(artifact)).collect();
     let lead = lead.unwrap_or_else(|| match std::mem::take(&mut rates).as_slice() {
         [] => Finding::new(Rank::Undecided, Word::Held, None, &held(artifact)),
         rates => Finding::new(Rank::Undecided, Word::Answer, None, &rates.join(" ")).because(held(artifact)),

@@ -107,7 +107,7 @@ impl<'a> Scope<'_, 'a> {
         let searches =
             self.artifact.searches.iter().filter(|search| !search.is_decided() && is_meant(search));
         let doubts = doubts
-            .chain(searches.map(RateSearch::in_full))
+            .chain(searches.map(|search| search.in_full(self.artifact)))
             .map(|sentence| Finding::new(Rank::Undecided, Word::Undecided, None, &sentence));
         all.into_iter().flatten().chain(doubts).collect()
     }

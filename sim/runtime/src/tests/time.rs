@@ -217,5 +217,5 @@ fn directories_and_files_are_listed_in_order() {
 }
 
 fn request(bytes: usize) -> tribunal_engine::driver::Work {
-    tribunal_engine::driver::Work { bytes, arrived: tribunal_engine::time::Instant::START, connection: None }
+    tribunal_engine::driver::Work { bytes, arrived: Instant::START, connection: None }
 }

@@ -26,7 +26,7 @@ pub(crate) fn for_each_member(
         match each.first() {
             None => all.push((expectation, node)),
             Some((_, first)) if each.iter().all(|(_, other)| same(first, other)) => {
-                all.extend_from_slice(first)
+                all.extend_from_slice(first);
             }
             Some(_) => {
                 for (values, copies) in each {

@@ -12,7 +12,8 @@ use crate::evidence::usage::Readings;
 
 /// `felt` has each firing of a fault, with its name.
 pub(super) fn measure(plan: &Plan, readings: &Readings, load: Span, felt: &[(&str, Span)]) -> Resources {
-    let load = Span { end: load.end.min(load.start.after(plan.run.duration)), ..load };
+    let end = load.end.min(load.start.after(plan.run.duration));
+    let load = Span { start: load.start.after(plan.run.warm_up).min(end), end };
     let mut of_faults: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
     for (fault, span) in felt {
         of_faults.entry(fault).or_default().push(*span);

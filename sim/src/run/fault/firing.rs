@@ -205,7 +205,7 @@ impl Firing {
         self.state = match std::mem::replace(&mut self.state, State::Done) {
             State::Rolling(roll) => {
                 cluster.note_hits(|hits| {
-                    hits.rolls.extend(roll.unfinished().map(|it| (self.record.label(), it)))
+                    hits.rolls.extend(roll.unfinished().map(|it| (self.record.label(), it)));
                 });
                 State::InTurn(roll.turns)
             }

@@ -18,7 +18,8 @@ fn requests(per_second: u32) -> String {
 impl Ran {
     /// Of the busiest broker outside faults, in percent.
     fn usual(&self, resource: Resource) -> u32 {
-        of_busiest_broker(&self.variant().figures.resources.outside_faults, resource).unwrap() / 10_000
+        of_busiest_broker(&self.variant().figures.resources.outside_faults, resource).expect("a broker")
+            / 10_000
     }
 
     #[track_caller]

@@ -19,6 +19,9 @@ pub(super) fn draw(artifact: &RunArtifact, style: Style) -> String {
     let mut table = Table::of(artifact);
     table.verdicts(artifact);
     table.figures(artifact);
+    for (name, cells) in Variant::resource_rows(&artifact.variants) {
+        table.push(&name, cells);
+    }
     with_notes(&table, style)
 }
 
@@ -145,9 +148,7 @@ impl Table<'_> {
         self.of_clients(&Variant::stream_rows(variants));
         self.of_clients(&Variant::connector_rows(variants));
         self.of_clients(&Variant::site_rows(variants));
-        for (name, cells) in Variant::resource_rows(variants) {
-            self.push(&name, cells);
-        }
+
         for (name, cells) in Variant::cross_rack_rows(variants) {
             self.push(name, cells.into_iter().map(Some));
         }

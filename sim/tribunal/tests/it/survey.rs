@@ -1,5 +1,7 @@
 //! A scenario from a cluster. sim/load/tests/copied.py has the same against Apache Kafka.
 
+#![expect(clippy::disallowed_types, reason = "a served cluster runs in real time")]
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::time::{Duration, Instant};

@@ -126,12 +126,12 @@ pub(super) fn of_group(site: Site<'_>, (all, first): (&Measured, Site<'_>), grou
         add_account(account, across.moves_of(&table.name).last(), all.end, &mut facts);
     }
     if across.has_moved(&table.name) {
-        facts.stops.extend(across.moves_of(&table.name).filter_map(|one| {
+        facts.stops.extend(across.moves_of(&table.name).map(|one| {
             let down = fled(first.plan, first.run, one).into_iter().map(|(_, since)| since).min();
-            Some(Span {
+            Span {
                 start: down.unwrap_or(one.at),
                 end: one.works.map_or(all.end, |at| one.resumed.unwrap_or(at)),
-            })
+            }
         }));
         return Facts { pace: Pace::Known(None), ..facts };
     }

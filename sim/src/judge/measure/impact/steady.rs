@@ -1,11 +1,10 @@
 //! Whether a load could go on for ever. A step of a search is short, so after its warm-up even a small backlog counts if it grows.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_results::Explanation;
 use tribunal_results::artifact::{Behind, Impact};
-use tribunal_results::{Explanation, format};
+use tribunal_results::resources::{Resource, percent};
 
 use super::work::{Work, growth};
 use super::{Facts, Site, Span};
@@ -33,8 +32,7 @@ pub(super) fn behind(site: Site<'_>, facts: &Facts) -> Option<Behind> {
 /// Notes if replicas could not go on like this.
 pub(super) fn add_replicas(impact: &mut Impact, site: Site<'_>) {
     let Some(time) = measured(site) else { return };
-    let why =
-        left_the_isr(site, time).or_else(|| slow_followers(site, time)).or_else(|| slow_disk(site, time));
+    let why = left_the_isr(site, time).or_else(|| slow_followers(site, time)).or_else(|| slow_disk(site));
     let behind = &mut impact.whole.cluster.behind;
     *behind = behind.take().or(why.map(|text| Explanation { text, causes: Vec::new() }));
 }
@@ -75,28 +73,9 @@ fn slow_followers(site: Site<'_>, time: Span) -> Option<String> {
 }
 
 /// The page cache hides a disk that is too slow for longer than a step lasts.
-fn slow_disk(Site { plan, run, .. }: Site<'_>, time: Span) -> Option<String> {
-    let within = time.start..time.end;
-    let mut of_partitions: BTreeMap<&TopicPartition, u64> = BTreeMap::new();
-    for (_, send) in run.history.load_sends().filter(|(_, send)| within.contains(&send.intended)) {
-        if let Some((partition, _)) = send.acknowledged() {
-            *of_partitions.entry(partition).or_default() += run.history.bytes_of(plan, send);
-        }
-    }
-    let mut of_brokers: BTreeMap<NodeId, u64> = BTreeMap::new();
-    for (partition, bytes) in of_partitions {
-        let appends = run.view.partitions.get(partition).into_iter().flat_map(|state| &state.appends);
-        let brokers: BTreeSet<NodeId> =
-            appends.filter(|one| within.contains(&one.at)).map(|one| one.broker).collect();
-        brokers.into_iter().for_each(|broker| *of_brokers.entry(broker).or_default() += bytes);
-    }
-    let (broker, bytes) = of_brokers.into_iter().max_by_key(|(_, bytes)| *bytes)?;
-    let (needed, most) = ((bytes as f64 / time.length().as_secs_f64()) as u64, plan.cluster.disk.bandwidth);
-    (needed > most).then(|| {
-        format!(
-            "A disk fell behind: broker {broker} got {}/s, and writes {}/s.",
-            format::bytes(needed),
-            format::bytes(most)
-        )
-    })
+fn slow_disk(site: Site<'_>) -> Option<String> {
+    let machines = site.measured.resources.periods().flat_map(|(_, machines)| machines);
+    let machine = machines.filter(|it| it.disk_ns > it.time_ns).max_by_key(|it| it.share(Resource::Disk))?;
+    let share = percent(machine.share(Resource::Disk));
+    Some(format!("A disk fell behind: the writes of {} needed {share} of its time.", machine.name))
 }
