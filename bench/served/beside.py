@@ -39,7 +39,7 @@ type Json = dict[str, Any]
 @contextlib.contextmanager
 def kafka(folder: Path) -> Iterator[str]:
     """Starts the nodes so that hooks can kill them, and gives their addresses."""
-    ports = run.free_ports(2 * len(NODES))
+    ports: list[int] = run.free_ports(2 * len(NODES))  # type: ignore[no-untyped-call]
     brokers, controllers = ({node: f"127.0.0.1:{ports.pop()}" for node in NODES} for _ in range(2))
     # node.sh waits for a line of the log.
     java = [word for word in run.java() if "defaultLogLevel" not in word]
