@@ -364,7 +364,7 @@ mod tests {
                 );
             }
         }
-        let including = "format = 1\nname = 't'\ninclude = ['mine.toml']\ntopic.t = {}\nproducer.p = { topic = 't', rate = '5/s' }";
+        let including = "format = 1\nname = 't'\ninclude = ['mine.toml']\nrun.duration = '1s'\ntopic.t = {}\nproducer.p = { topic = 't', rate = '5/s' }";
         let (scenario, _) = tribunal_scenario::parse_with("t", including, &|_| Ok(file.clone())).unwrap();
         assert!(scenario.variants[0].cluster.client_latency.is_some());
     }

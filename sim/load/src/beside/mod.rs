@@ -66,6 +66,7 @@ impl Hardware {
         let mut draft = Draft::from(toml::toml! {
             format = 1
             name = "Profile"
+            run.duration = "1s"
             topic.t.replication = 1
             producer.p = { topic = "t", rate = "1/s" }
         });

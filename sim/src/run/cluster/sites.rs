@@ -185,6 +185,11 @@ impl Cluster {
             self.members.note_move(name);
         }
     }
+
+    /// Whether this site has a machine for a client.
+    pub(in crate::run) fn has(&self, host: &Host) -> bool {
+        matches!(host, Host::Client(name) if self.clients.contains_key(name))
+    }
 }
 
 pub(super) fn direction(cut: Cut) -> Direction {

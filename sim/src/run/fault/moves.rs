@@ -54,11 +54,17 @@ impl Moves {
                 table.hosts = resolve_one(target, cluster, rng);
                 table.hosts.sort();
             }
-            let waiting = std::mem::replace(&mut table.waiting, table.hosts.clone());
-            for host in table.hosts.iter().filter(|host| !waiting.contains(host)) {
+            // Members that faults have added have a machine only in their own site.
+            let [here, there] = [from, to].map(|site| {
+                cluster.at(site, |cluster| {
+                    table.hosts.iter().filter(|host| cluster.has(host)).cloned().collect::<Vec<_>>()
+                })
+            });
+            let waiting = std::mem::replace(&mut table.waiting, there);
+            for host in here.iter().filter(|host| !waiting.contains(host)) {
                 holds[from].take_down(host);
             }
-            leaving.extend(table.hosts.iter().map(|host| (from, host.clone())));
+            leaving.extend(here.into_iter().map(|host| (from, host)));
             let (table, fault, at) = (name.clone(), fault.to_owned(), cluster.now());
             self.all.push((home, Move { table, fault, at, from, to, is_down, works: None, resumed: None }));
         }
