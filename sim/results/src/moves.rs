@@ -1,8 +1,7 @@
 //! What failovers did, for the headline: each move, the account of each group, and how the sites differ at the end.
 
-use crate::artifact::{Divergence, GroupAccount, SiteFigures, SiteMove, Variant};
+use crate::artifact::{Divergence, GroupAccount, SiteFigures, SiteMove, Tally, Variant};
 use crate::format;
-use crate::sites::records;
 use crate::variant::with;
 
 /// The moves of a variant in the order in which they first happened.
@@ -100,4 +99,14 @@ pub(crate) fn waited(variant: &Variant) -> Option<String> {
         variant.figures.sites.moves.iter().filter(|one| one.found_it_down).max_by_key(|one| one.rto_ns)?;
     let (tables, with) = (format::listed(&one.tables), with(variant));
     Some(format!("Fault {} moved {tables} to {} while that site was down{with}.", one.fault, one.to))
+}
+
+/// `12 records`, or `up to 12 records` if runs differ.
+pub(crate) fn records(tally: Tally, noun: &str) -> String {
+    let most = format::plural(tally.most, noun);
+    if tally.mean() < tally.most || tally.total < tally.most.saturating_mul(tally.runs) {
+        format!("up to {most}")
+    } else {
+        most
+    }
 }

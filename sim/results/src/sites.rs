@@ -5,23 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::artifact::{
     ClientImpact, Failover, GroupAccount, GuaranteeVerdict, SiteFigures, SiteLoss, Tally, Variant,
 };
+use crate::moves::{self, records};
 use crate::variant::{FigureCell, FigureRow, with};
-use crate::{Cause, format, moves};
+use crate::{Cause, format};
 
 /// The most groups that the headline names.
 const GROUPS_MAX: usize = 3;
 /// The most moves that it tells of.
 const MOVES_MAX: usize = 4;
-
-/// `12 records`, or `up to 12 records` if runs differ.
-pub(crate) fn records(tally: Tally, noun: &str) -> String {
-    let most = format::plural(tally.most, noun);
-    if tally.mean() < tally.most || tally.total < tally.most.saturating_mul(tally.runs) {
-        format!("up to {most}")
-    } else {
-        most
-    }
-}
 
 fn mean_and_most(tally: Tally) -> FigureCell {
     FigureCell::pair([tally.mean(), tally.most], "record", tally.most)

@@ -243,7 +243,7 @@ impl<'a> Scope<'_, 'a> {
             _ => String::new(),
         };
         let sentence = format::sentence(&format!("{client} does not keep up with the load: {how}{skipped}"));
-        let rate = (client.kind == ClientKind::Producer)
+        let rate = (client.kind == ClientKind::Producer && backlog::left_of(&variant.figures).0 > 0)
             .then(|| format!("Producers {}.", backlog::gets_through(variant)));
         let is_slow =
             |one: &&&Variant| one.figures.impact.whole.find(client).is_some_and(|it| it.behind.is_some());

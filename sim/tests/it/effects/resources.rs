@@ -154,3 +154,10 @@ fn clients_can_be_far_from_brokers_that_are_close() {
     let (least, most) = ran.latency(1.0..5.0);
     assert!(least >= millis(40) && most < millis(52), "{least:?} {most:?}");
 }
+
+#[test]
+fn an_overload_counts_although_the_run_is_too_short_for_a_second_of_backlog() {
+    let short = ALONE.replace("1s", "400ms");
+    ran(&[&short, &requests(1_600), "cluster.cpu.per-request = '1ms'"])
+        .is_too_slow_for("the processor of broker 1");
+}

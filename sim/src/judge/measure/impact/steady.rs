@@ -1,12 +1,15 @@
 //! Whether a load could go on for ever. A step of a search is short, so after its warm-up even a small backlog counts if it grows.
+//! Any other run may be too short for a backlog to get a second old, so there one counts that grows steeply.
 
 use std::time::Duration;
 
+use tribunal_engine::time::Instant;
 use tribunal_results::Explanation;
 use tribunal_results::artifact::{Behind, Impact};
 use tribunal_results::resources::{Resource, percent};
+use tribunal_scenario::plan::Pace;
 
-use super::work::{Work, growth};
+use super::work::{Work, growth, steep_growth};
 use super::{Facts, Site, Span};
 use crate::judge::measure::in_sync::{self, Gone};
 
@@ -24,9 +27,21 @@ fn margin(time: Span, usual: Duration) -> Duration {
 
 /// Whether a client's backlog grew.
 pub(super) fn behind(site: Site<'_>, facts: &Facts) -> Option<Behind> {
-    let time = measured(site)?;
-    let records = growth(&facts.work, time, margin(time, facts.usual))?;
-    Some(Behind { records, at_the_end: false, why: None })
+    let records = match measured(site) {
+        Some(time) => growth(&facts.work, time, margin(time, facts.usual)),
+        None => steep_growth(&facts.work, before_faults(site)?, facts.usual),
+    };
+    Some(Behind { records: records?, at_the_end: false, why: None })
+}
+
+/// The load until the first fault; `None` unless every rate is constant.
+fn before_faults(Site { plan, run, measured }: Site<'_>) -> Option<Span> {
+    let (start, faults) = (measured.load.start, run.faults.iter().filter_map(|fault| fault.began));
+    let end = faults.fold(measured.load.end.min(start.after(plan.run.duration)), Instant::min);
+    plan.producers
+        .iter()
+        .all(|table| table.pace == Pace::Constant)
+        .then_some(Span { start, end: end.max(start) })
 }
 
 /// Notes if replicas could not go on like this.

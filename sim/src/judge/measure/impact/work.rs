@@ -75,6 +75,20 @@ pub(super) fn growth(work: &[Work], time: Span, margin: Duration) -> Option<u64>
     left_if(work, time, |ages| least_by_quarter(ages).is_some_and(|[first, .., last]| last > first + margin))
 }
 
+/// The same for a time that includes the client's start. The backlog grew in every quarter although records were done, by a twentieth
+/// of the time in all, and by more records than chance brings.
+pub(super) fn steep_growth(work: &[Work], time: Span, usual: Duration) -> Option<u64> {
+    const RECORDS_MIN: u64 = 100;
+    let (step, half) = (time.length() / 100, time.start.after(time.length() / 2));
+    let is_steep = |least: [Duration; 4]| {
+        least.is_sorted_by(|one, next| *one + step < *next)
+            && least[3] > least[0] + usual + time.length() / 20
+    };
+    let gets_on = work.first().is_some_and(|first| first.until < half);
+    left_if(work, time, |ages| gets_on && least_by_quarter(ages).is_some_and(is_steep))
+        .filter(|left| *left >= RECORDS_MIN)
+}
+
 fn left_if(work: &[Work], time: Span, has_grown: impl Fn(&[Duration]) -> bool) -> Option<u64> {
     const SAMPLES: u32 = 64;
     let mut oldest = 0;
@@ -115,6 +129,20 @@ mod tests {
             None,
             "it caught up"
         );
+    }
+
+    #[test]
+    fn a_backlog_counts_before_it_is_a_second_old_only_if_it_grows_all_the_time() {
+        let steep = |done: fn(u64) -> u64| {
+            let work: Vec<Work> =
+                (0..1_000).map(|at| Work::new(0, millis(at), Some(millis(done(at))), millis(0))).collect();
+            steep_growth(&work, Span { start: millis(0), end: millis(1_000) }, Duration::ZERO)
+        };
+        assert_eq!(steep(|at| at * 2), Some(499));
+        assert_eq!(steep(|at| at + 300), None, "slow, but steady");
+        assert_eq!(steep(|at| at + 700), None, "far away");
+        assert_eq!(steep(|at| at.next_multiple_of(200)), None, "batches");
+        assert_eq!(steep(|at| at + at / 50), None, "too little to tell");
     }
 
     #[test]
