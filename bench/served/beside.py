@@ -22,7 +22,7 @@ HERE = Path(__file__).resolve().parent
 NODE = HERE / "../../sim/load/tests/node.sh"
 CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
 NODES = ["1", "2", "3"]
-THROTTLE = 4_000_000
+THROTTLE = 3_000_000
 # The scenarios in beside/, and the figures of each that the table shows.
 SCENARIOS = {
     "throughput": ["throughput"],

@@ -11,7 +11,6 @@ use tribunal_results::artifact::{Beside, Spread};
 use tribunal_results::{beside, format};
 use tribunal_scenario::Scenario;
 use tribunal_scenario::limits::{CPU_COST_MAX, PAUSE_GAP_MIN, PAUSE_MAX};
-use tribunal_scenario::units::show;
 
 use super::twin::Size;
 use super::{Sample, Simulator};
@@ -82,9 +81,7 @@ struct Figures {
 
 /// A time with three significant digits.
 fn time(nanos: f64) -> String {
-    let nanos = nanos.max(1.0) as u64;
-    let unit = 10_u64.pow(nanos.ilog10().saturating_sub(2));
-    show(Duration::from_nanos((nanos + unit / 2) / unit * unit))
+    format::duration(nanos.max(1.0) as u64).replace(format::THIN_SPACE, "")
 }
 
 /// From half of a time to one and a half times it.
