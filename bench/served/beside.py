@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The simulation beside Apache Kafka, before and after calibration: three nodes on loopback, measured with `tribunal bench`.
 
-Needs Linux, Java and Maven, and a quarter of an hour on an idle machine. Prints a Markdown table. Exits with 1 if Kafka's throughput
+Needs Linux, Java and Maven, and 20 minutes on an idle machine. Prints a Markdown table. Exits with 1 if Kafka's throughput
 differs by 1.5 times between two variants in every round, and the simulation's does not differ in the same direction."""
 
 import argparse
@@ -53,8 +53,6 @@ def kafka(folder: Path) -> Iterator[str]:
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": ",".join(f"{voter}@{address}" for voter, address in controllers.items()),
             "log.segment.delete.delay.ms": 1000,
-            "leader.replication.throttled.rate": THROTTLE,
-            "follower.replication.throttled.rate": THROTTLE,
         }
         file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
         subprocess.run([*java, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", file], check=True, capture_output=True)
@@ -63,7 +61,9 @@ def kafka(folder: Path) -> Iterator[str]:
     (folder / "hooks.toml").write_text(f'cluster-id = "{CLUSTER_ID}"\n[hook.crash]\nbegin = {hook["begin"]}\nend = {hook["end"]}\n')
     try:
         subprocess.run([NODE, folder, "start", *NODES], check=True)
-        yield ",".join(brokers.values())
+        bootstrap = ",".join(brokers.values())
+        subprocess.run([*run.java(), HERE / "Throttle.java", bootstrap, str(THROTTLE)], check=True)
+        yield bootstrap
     finally:
         subprocess.run([NODE, folder, "kill", *NODES], check=True)
 
@@ -89,6 +89,8 @@ def rows(shown: list[str], before: Json, after: Json) -> Iterator[str]:
     for (variant, name), figure in figures(after).items():
         if name in shown:
             cells = [in_words(figure, "measured"), in_words(uncalibrated[variant, name], "simulated"), in_words(figure, "simulated")]
+            if not figure["measured"]["seeds"]:
+                sys.exit(f"{name} could not be measured on Kafka")
             error = figure["simulated"]["middle"] / figure["measured"]["middle"] - 1
             yield f"| {variant.removeprefix('with=') or 'one partition'} | {name} | {' | '.join(cells)} | {error:+.0%} |"
 
@@ -120,7 +122,9 @@ def measure(tribunal: Path, folder: Path, bootstrap: str) -> tuple[list[str], li
             sys.exit(f"tribunal bench failed for {out}")
 
     def measured(out: str, name: str, *arguments: str) -> Json:
-        bench(out, HERE / "beside" / f"{name}.toml", "--hooks", "hooks.toml", *arguments)
+        # The simulation has no warm-up, so a move would have less to copy there.
+        warm_up = ["--warm-up", "0"] if name == "reassignment" else []
+        bench(out, HERE / "beside" / f"{name}.toml", "--hooks", "hooks.toml", *warm_up, *arguments)
         result: Json = json.loads((folder / out / "bench.json").read_text())["bench"]
         return result
 

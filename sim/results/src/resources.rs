@@ -138,9 +138,12 @@ impl Variant {
 
     /// The sentence about a disk that a steady load fills the page cache of. A short run does not feel that.
     pub(crate) fn overloaded_disk(&self) -> Option<String> {
-        let machine =
-            self.figures.resources.outside_faults.iter().max_by_key(|it| it.share(Resource::Disk))?;
-        let (name, share) = (&machine.name, machine.share(Resource::Disk));
+        let [earlier, later] = &self.figures.resources.lasting;
+        let shares = earlier
+            .iter()
+            .zip(later)
+            .map(|(one, next)| (one.share(Resource::Disk).min(next.share(Resource::Disk)), &one.name));
+        let (share, name) = shares.max()?;
         (share > OVERLOADED && self.unlimited_throughput().is_none()).then(|| {
             format!(
                 "The disk of {name} does not keep up with the load{}: writes need {} of its time, and pile up in the page cache.",

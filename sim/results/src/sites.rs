@@ -114,7 +114,7 @@ impl Variant {
 fn of_loss(loss: &SiteLoss) -> String {
     let site = &loss.site;
     match loss.records.most {
-        0 => format!("Site {site} was lost, and every record that it had acknowledged is in another site"),
+        0 => format!("Site {site} was lost, but no acknowledged record was lost with it"),
         _ => format!(
             "Site {site} was lost, and with it {}, written in its last {} (RPO)",
             records(loss.records, "acknowledged record"),

@@ -53,7 +53,7 @@ pub(crate) fn content(text: &str) -> impl Iterator<Item = (usize, &str)> {
 /// The text of a file. A properties file keeps its byte-order mark, because Java does not skip it.
 ///
 /// # Errors
-/// If the program that the file is for cannot read it either.
+/// If the program that the file is for cannot read it either, or if it is the output of `--describe` with broken lines.
 pub fn decode(file: &str, bytes: &[u8]) -> Result<String, String> {
     let saved = Text::decode(bytes).map_err(|error| error.to_string())?;
     let text = saved.content.replace("\r\n", "\n").replace('\r', "\n");
@@ -64,6 +64,7 @@ pub fn decode(file: &str, bytes: &[u8]) -> Result<String, String> {
             parsed.map(|_| text).map_err(told)
         }
         (Form::Foreign(foreign), _) => Err(told(foreign.problem())),
+        (Form::Describe | Form::Properties, _) if let Some(why) = describe::unreadable(&text) => Err(why),
         (Form::Properties, Encoding::Utf16) => {
             Err("it is UTF-16, so Java ignores every setting in it; save it as UTF-8".to_owned())
         }

@@ -171,3 +171,26 @@ fn a_problem_is_said_once_where_it_is_written() {
         assert!(matches!(&found[..], [one] if one.0 == at && one.1.contains(message)), "{tables}\n{found:?}");
     }
 }
+
+const MOVE: &str =
+    "fault.mv = { at = '5s', action = 'reassign', partition = 'events/0', replicas = [3, 2, 1] }\n";
+
+#[test]
+fn an_expectation_is_about_each_copy_of_a_fault() {
+    let texts = |that: &str| -> Vec<String> {
+        let all = scenario(&format!("expect = [{{ that = '{that}' }}]\n{SETS}{MOVE}")).expectations;
+        all.iter().map(|one| one.text.clone()).collect()
+    };
+    for that in ["duration(mv) < 7h and moved(mv) < 9", "lost(mv) == 0", "p99(produce) < 1s during mv"] {
+        assert_eq!(texts(that), ["mv", "mv-2", "mv-3"].map(|copy| that.replace("mv", copy)));
+    }
+    assert_eq!(texts("rto(mv-2) < 9s"), ["rto(mv-2) < 9s"]);
+    assert_eq!(texts("max(lag(app)) < 9 and rto(mv) < 9s").len(), 6);
+}
+
+#[test]
+fn no_fault_waits_for_the_end_of_copies_that_end_at_different_times() {
+    let next = "fault.next = { after = 'mv.end + 1s', action = 'crash', target = 'broker 1', for = '1s' }";
+    let found = problems(&format!("{SETS}{MOVE}{next}"));
+    assert!(matches!(&found[..], [one] if one.1.contains("end at different times")), "{found:?}");
+}

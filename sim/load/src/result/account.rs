@@ -50,7 +50,7 @@ impl Judgement<'_> {
                 .map(|fault| (fault.to_owned(), self.part(&all, Part::Fault(fault))))
                 .collect(),
             outside_faults: self.part(&all, Part::Outside),
-            operations: Default::default(),
+            ..Impact::default()
         };
         let events = all.into_iter().map(|facts| ClientEvents {
             kind: facts.whole.kind,

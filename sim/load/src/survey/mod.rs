@@ -11,6 +11,7 @@ mod write;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub use described::{BrokerIds, changed_replication};
 pub(crate) use read::{read, read_brokers};
 use tribunal_engine::config::Properties;
 use tribunal_engine::id::TopicName;

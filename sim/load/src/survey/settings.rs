@@ -24,8 +24,8 @@ pub(super) fn taken(scope: Scope, settings: &Properties, lacking: &mut BTreeSet<
         let effect = unsupported(scope, name, value);
         let (meant, in_its_unit) = in_millis(name, value).unwrap_or_else(|| ("", value.clone()));
         let simulated = key(scope, name).or_else(|| key(scope, meant));
-        // A throttle names real brokers, and belongs to a reassignment that the scenario does not have.
-        let is_throttle = name.contains(".replication.throttled.") && !value.is_empty();
+        // Throttled replicas name real brokers, and belong to a reassignment that the scenario does not have.
+        let is_throttle = name.ends_with(".replication.throttled.replicas") && !value.is_empty();
         let is_plain = value.chars().all(|c| c.is_ascii_alphanumeric() || " .,-_".contains(c));
         if is_throttle
             || matches!(effect, Some(Unsupported::Guarantee(_)))

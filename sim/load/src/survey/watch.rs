@@ -14,6 +14,9 @@ use super::{Survey, Topic, Transactions, say};
 
 /// Only an open transaction shows its partitions, so they are looked at so many times.
 const LOOKS: u32 = 40;
+/// Until each producer has shown its partitions, there are this many times more looks, if there are few transactional ids.
+const MORE_LOOKS: u32 = 7;
+const FEW_IDS: usize = 100;
 
 /// The end of a partition at one moment.
 #[derive(Clone, Copy)]
@@ -80,14 +83,18 @@ async fn writers<P: Platform>(asker: &Asker<'_, P>, time: Duration) -> Vec<Write
         transactions(asker, &[]).await.into_iter().map(|it| (it.transactional_id.clone(), it)).collect();
     let mut writers: BTreeMap<String, Writer> = BTreeMap::new();
     while !first.is_empty() && clock.now().mono.after(time / LOOKS) < end {
-        for open in transactions(asker, &["Ongoing"]).await {
+        // A short transaction that is listed as open has ended before it is described, so a search describes all of them.
+        let is_searching = first.len() <= FEW_IDS && first.keys().any(|id| !writers.contains_key(id));
+        let states: &[&str] = if is_searching { &[] } else { &["Ongoing"] };
+        let looks = if is_searching { LOOKS * MORE_LOOKS } else { LOOKS };
+        for open in transactions(asker, states).await.into_iter().filter(|it| !it.partitions.is_empty()) {
             let writer = writers.entry(open.transactional_id).or_default();
             for topic in open.partitions.iter().map(|it| &it.topic).collect::<BTreeSet<_>>() {
                 let most = writer.partitions.entry(topic.clone()).or_default();
                 *most = open.partitions.iter().filter(|it| it.topic == *topic).count().max(*most);
             }
         }
-        clock.sleep(time / LOOKS).await;
+        clock.sleep(time / looks).await;
     }
     clock.sleep_until(end).await;
     for last in transactions(asker, &[]).await {
@@ -199,8 +206,32 @@ pub(super) async fn rates<P: Platform>(
     );
     let has_transactions =
         all.get(TopicName::TRANSACTION_STATE).is_some_and(|it| it.offsets_per_second > 0.0);
-    if has_transactions && writers.is_empty() || writers.iter().any(|writer| writer.partitions.is_empty()) {
-        let what = "records in place of the markers of transactions whose topics are not known (DESCRIBE on transactional ids)";
-        survey.assumed.push(what.to_owned());
+    survey.assumed.extend(unseen(has_transactions, &writers));
+}
+
+/// What is assumed of transactions whose topics are not known, and why they are not.
+fn unseen(has_transactions: bool, writers: &[Writer]) -> Option<String> {
+    let why = if writers.iter().any(|writer| writer.partitions.is_empty()) {
+        "that were too short to show their topics (try a longer --watch)"
+    } else if has_transactions && writers.is_empty() {
+        "whose topics are not known (DESCRIBE on transactional ids)"
+    } else {
+        return None;
+    };
+    Some(format!("records in place of the markers of transactions {why}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Writer, unseen};
+
+    #[test]
+    fn a_permission_is_blamed_only_if_no_transactional_producer_was_described() {
+        let described = [Writer { is_active: true, ..Writer::default() }];
+        assert!(
+            unseen(true, &described).is_some_and(|it| it.contains("--watch") && !it.contains("DESCRIBE"))
+        );
+        assert!(unseen(true, &[]).is_some_and(|it| it.contains("DESCRIBE")));
+        assert_eq!(unseen(false, &[]), None);
     }
 }

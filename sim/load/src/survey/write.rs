@@ -11,7 +11,7 @@ use tribunal_scenario::draft::config;
 use tribunal_scenario::limits::{BROKERS_MAX, COPIES_MAX, PARTITIONS_MAX};
 use tribunal_scenario::{one_line, table_name};
 
-use super::{Broker, Survey, Topic, say, settings};
+use super::{Broker, Survey, Topic, changed_replication, say, settings};
 
 /// Longer lists take several lines.
 const LINE_MAX: usize = 100;
@@ -325,12 +325,10 @@ impl<'a> Writer<'a> {
         if !placement.is_empty() {
             _ = write!(self.tables.text, "\n[topic]   # what differs among the similar topics\n{placement}");
         }
-        let uneven = all.iter().filter(|topic| topic.replicas.iter().any(|it| it.len() != topic.replication));
-        say(
-            &mut self.tables.assumed,
-            "as many replicas in all partitions of {}",
-            uneven.map(|topic| &topic.name),
-        );
+        let uneven = all.iter().filter_map(|topic| {
+            Some(format!("{} ({})", topic.name, changed_replication(&topic.replicas, topic.replication)?))
+        });
+        say(&mut self.tables.assumed, "a changed replication factor in some partitions of {}", uneven);
     }
 
     /// A list of topics, with the name of a table in place of all its topics.

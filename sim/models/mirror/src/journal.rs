@@ -44,6 +44,8 @@ pub(crate) struct Partition {
     pub(crate) reads: Vec<Read>,
     /// The source's offset of each offset of the target.
     pub(crate) acknowledged: BTreeMap<Offset, Offset>,
+    /// Of each offset that the target has used again: the source's offsets that it had before, in order.
+    pub(crate) replaced: BTreeMap<Offset, Vec<Offset>>,
     /// After the highest offset that the target has acknowledged.
     pub(crate) reached: Offset,
     /// The offset that was acknowledged last.
@@ -135,7 +137,11 @@ impl Observer for Shared {
     fn acknowledged(&self, partition: &TopicPartition, upstream: Offset, downstream: Option<Offset>) {
         let journal = &mut *self.0.borrow_mut();
         let own = journal.partitions.entry(partition.clone()).or_default();
-        own.acknowledged.extend(downstream.map(|downstream| (downstream, upstream)));
+        if let Some(downstream) = downstream
+            && let Some(earlier) = own.acknowledged.insert(downstream, upstream)
+        {
+            own.replaced.entry(downstream).or_default().push(earlier);
+        }
         own.last = Some(upstream);
         own.reached = own.reached.max(upstream.next());
     }

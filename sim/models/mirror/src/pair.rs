@@ -81,6 +81,8 @@ pub struct Pair {
     superseded: BTreeSet<Offset>,
     /// The records with a copy that the source has lost. Its offsets no longer say whether a group has read them.
     lost: BTreeSet<Offset>,
+    /// See [`Pair::lost_copies`].
+    lost_copies: BTreeMap<Offset, Vec<(Instant, Instant)>>,
 }
 
 impl Pair {
@@ -97,7 +99,11 @@ impl Pair {
         let own = journal.partitions.get(partition).unwrap_or(&nothing);
         let mut reads: BTreeMap<Offset, Vec<&Read>> = BTreeMap::new();
         own.reads.iter().for_each(|read| reads.entry(read.offset).or_default().push(read));
-        let mut pair = Pair { copies: copies(own, &reads, target), ..Pair::default() };
+        let mut pair = Pair {
+            copies: copies(own, &reads, target),
+            lost_copies: lost_copies(own, target),
+            ..Pair::default()
+        };
         let mut highest = None;
         for (copy, of) in pair.copies.iter().filter_map(|copy| Some((copy, copy.of?))) {
             // A copy from an earlier life may be gone without a trace.
@@ -152,6 +158,12 @@ impl Pair {
         }
     }
 
+    /// From when until when each copy of a record could be read that the target has since lost.
+    #[must_use]
+    pub fn lost_copies(&self, offset: Offset) -> &[(Instant, Instant)] {
+        self.lost_copies.get(&offset).map_or(&[][..], Vec::as_slice)
+    }
+
     /// The offset in the source of a record of the target.
     #[must_use]
     pub fn original(&self, copy: Offset) -> Option<Offset> {
@@ -203,6 +215,33 @@ fn was_passed(reads: &BTreeMap<Offset, Vec<&Read>>, offset: Offset) -> bool {
     around.is_some_and(|((_, before), (_, after))| {
         before.iter().any(|one| after.iter().any(|other| one.life == other.life))
     })
+}
+
+/// Each time that the readable end of the target goes back, it loses the copies from there on.
+fn lost_copies(own: &Partition, target: &Log) -> BTreeMap<Offset, Vec<(Instant, Instant)>> {
+    let mut all: BTreeMap<Offset, Vec<(Instant, Instant)>> = BTreeMap::new();
+    // When the offsets that are readable became so, and how often each offset was lost.
+    let mut rises: Vec<(Instant, Offset)> = Vec::new();
+    let mut losses: BTreeMap<Offset, usize> = BTreeMap::new();
+    for &(at, end) in &target.readable {
+        let Some(before) = rises.last().map(|rise| rise.1).filter(|before| end < *before) else {
+            rises.push((at, end));
+            continue;
+        };
+        for (offset, last) in own.acknowledged.range(end..before) {
+            let count = losses.entry(*offset).or_default();
+            let of = own.replaced.get(offset).into_iter().flatten().chain([last]).nth(*count);
+            *count += 1;
+            if let Some(of) = of {
+                let since = rises[rises.partition_point(|rise| rise.1 <= *offset)].0;
+                all.entry(*of).or_default().push((since, at));
+            }
+        }
+        let kept = rises.partition_point(|rise| rise.1 < end);
+        rises.truncate(kept + 1);
+        rises[kept].1 = end;
+    }
+    all
 }
 
 fn copies(own: &Partition, reads: &BTreeMap<Offset, Vec<&Read>>, target: &Log) -> Vec<Copy> {

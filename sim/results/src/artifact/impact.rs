@@ -25,6 +25,9 @@ pub struct Impact {
     /// The rolling restarts and reassignments, by the name of their fault.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub operations: BTreeMap<String, super::Operation>,
+    /// Why data that the scenario states, and that is not simulated, may be lost: a sentence without its capital letter and full stop.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub erased: Option<String>,
 }
 
 /// What happened in some time.
@@ -198,6 +201,7 @@ impl Impact {
             self.faults.entry(fault.clone()).or_default().add(account);
         }
         other.operations.iter().for_each(|(fault, operation)| self.add_operation(fault, operation));
+        self.erased = self.erased.take().max(other.erased.clone());
     }
 
     /// Keeps the operation of a fault that went worst.

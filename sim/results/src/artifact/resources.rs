@@ -12,6 +12,8 @@ pub struct Resources {
     pub outside_faults: Vec<MachineUse>,
     /// During each fault and the recovery from it, by its name.
     pub faults: BTreeMap<String, Vec<MachineUse>>,
+    /// The brokers in the last two parts of the last long time in which no rate changed, and no fault began or ended.
+    pub lasting: [Vec<MachineUse>; 2],
     /// Whether all machines share one processor, so that each broker has the figure of all.
     pub shared_processor: bool,
 }
@@ -49,6 +51,7 @@ impl Resources {
         for (fault, machines) in &other.faults {
             add(self.faults.entry(fault.clone()).or_default(), machines);
         }
+        self.lasting.iter_mut().zip(&other.lasting).for_each(|(all, more)| add(all, more));
         self.shared_processor |= other.shared_processor;
     }
 }

@@ -99,6 +99,7 @@ impl<'a> Scope<'_, 'a> {
             self.blocked().or_else(|| self.unsent()),
             self.moved_into_an_outage(),
             self.outage(),
+            self.erased(),
             self.obstacle(ObstacleKind::Undecided, Rank::Undecided, Word::Undecided),
             self.untested().or_else(|| self.undecided().or_else(|| self.waiting()).filter(|_| !has_ended)),
         ];
@@ -269,6 +270,14 @@ impl<'a> Scope<'_, 'a> {
                 label => format::sentence(&format!("with {label}, {}", obstacle.why.text)),
             };
             Some(Finding::new(rank, word, Some(variant), &sentence).because(obstacle.remedy.clone()))
+        })
+    }
+
+    fn erased(self) -> Option<Finding<'a>> {
+        self.variants.iter().find_map(|variant| {
+            let why = variant.figures.impact.erased.as_ref()?;
+            let sentence = format!("Existing data may be lost{}. {}", with(variant), format::sentence(why));
+            Some(Finding::new(Rank::Undecided, Word::Undecided, Some(variant), &sentence))
         })
     }
 

@@ -1,8 +1,9 @@
 //! Faults that name a table which stands for several.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::{Sets, at, named_twice, note_repeated, table_mut, tables, take, text, too_many, with};
+use super::{Set, Sets, at, named_twice, note_repeated, table_mut, tables, take, text, too_many, with};
 use crate::codes;
 use crate::diagnostic::{Sink, TextProblem};
 use crate::lexer::{Token, Tokens};
@@ -59,10 +60,12 @@ impl<'a> Mention<'a> {
     }
 }
 
-pub(super) fn expand(sink: &mut Sink<'_>, file: &mut Table, sets: &Sets) {
+/// Returns the faults that have become several.
+pub(super) fn expand(sink: &mut Sink<'_>, file: &mut Table, sets: &Sets) -> BTreeMap<String, Set> {
+    let mut several = BTreeMap::new();
     let Some(faults) = tables(file, "fault").filter(|_| sets.0.values().any(|of_kind| !of_kind.is_empty()))
     else {
-        return;
+        return several;
     };
     let (mut names, mut added) = (faults.iter().map(|fault| fault.key.clone()).collect::<Vec<_>>(), 0);
     for mut fault in std::mem::take(faults) {
@@ -77,11 +80,37 @@ pub(super) fn expand(sink: &mut Sink<'_>, file: &mut Table, sets: &Sets) {
             }
             names.push(follower.key.clone());
         }
+        if !followers.is_empty() {
+            let members = std::iter::once(&fault).chain(&followers).map(|one| one.key.clone()).collect();
+            several.insert(fault.key.clone(), Set { head: fault.key_span, members });
+        }
         for mut fault in [fault].into_iter().chain(followers) {
             pick_one(sink, &mut fault, sets);
             list_targets(sink, &mut fault.node, sets);
             faults.push(fault);
         }
+    }
+    for fault in faults.iter() {
+        check_awaited_end(sink, fault, faults, &several);
+    }
+    several
+}
+
+fn value<'e>(fault: &'e Entry, key: &str) -> Option<&'e Node> {
+    Some(&fault.node.table()?.get(key)?.node)
+}
+
+/// The copies of a fault start together, but only a fixed `for` makes them end together.
+fn check_awaited_end(sink: &mut Sink<'_>, fault: &Entry, all: &[Entry], several: &BTreeMap<String, Set>) {
+    let Some(node) = value(fault, "after") else { return };
+    let tokens = Tokens::new(node.text().unwrap_or_default());
+    let Some(name) = tokens.peek().and_then(|token| token.text().strip_suffix(".end")) else { return };
+    let length = all.iter().find(|one| one.key == name).and_then(|one| value(one, "for")?.text());
+    if several.contains_key(name) && length.is_none_or(|length| length.contains("..")) {
+        let message = format!("`{name}` stands for several faults, which can end at different times");
+        let problem = TextProblem::new(codes::BAD_FAULT, tokens.here(), message).label("has no single end");
+        let help = format!("count from their start, as in \"{name} + 30s\", or write a fault for each topic");
+        sink.text(node, problem.help(help));
     }
 }
 

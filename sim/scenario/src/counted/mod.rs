@@ -117,7 +117,8 @@ pub(crate) fn expand(sink: &mut Sink<'_>, file: &mut Table) -> Sets {
     let of_producers = repeat(sink, file, "producer", |sink, entry| producers(sink, entry, &sets));
     sets.0.insert("producer", of_producers);
     sets.0.insert("consumer", repeat(sink, file, "consumer", consumers));
-    faults::expand(sink, file, &sets);
+    let of_faults = faults::expand(sink, file, &sets);
+    sets.0.insert("fault", of_faults);
     sets
 }
 

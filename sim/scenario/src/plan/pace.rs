@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::ProducerPlan;
+use super::{Plan, ProducerPlan};
 use crate::limits::{RATE_MAX, UNLIMITED_BYTES_MAX, UNLIMITED_RECORDS_MAX};
 use crate::units::{Rate, show};
 
@@ -126,6 +126,19 @@ impl RateCurve {
             covered = stretch.end;
         }
         covered < until
+    }
+}
+
+impl Plan {
+    /// The time from which no rate changes any more, measured from the start of the load.
+    #[must_use]
+    pub fn steady_from(&self) -> Duration {
+        let steps = self.producers.iter().flat_map(|table| match &table.pace {
+            Pace::Steps(steps) => &steps[..],
+            Pace::Constant | Pace::Unlimited => &[],
+        });
+        let begun = steps.filter(|step| step.from < self.run.duration);
+        begun.map(|step| step.from + step.ramp).max().unwrap_or_default().min(self.run.duration)
     }
 }
 

@@ -177,9 +177,6 @@ impl Plan {
         self.run.scale = scale;
         self.sites.others.iter_mut().for_each(|site| site.scale_to(scale));
         self.multiply_rates(scale.factor());
-        // Nothing is extrapolated from a part of the load.
-        self.cluster.data_per_broker = None;
-        self.topics.iter_mut().for_each(|topic| topic.data = None);
         for connector in &mut self.connectors {
             connector.workload.interval = connector.workload.interval.div_f64(scale.factor());
         }

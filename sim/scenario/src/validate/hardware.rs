@@ -8,7 +8,7 @@ use crate::profile::CpuModel;
 use crate::read::Section;
 use crate::schema::{Key, TableKeys, Type};
 use crate::units::{DurationRange, show};
-use crate::{codes, units};
+use crate::{Plan, codes, units};
 
 pub(super) const CPU: &TableKeys = &TableKeys::new(
     "cpu",
@@ -98,6 +98,18 @@ pub(super) fn bandwidth(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<u6
         &format!("at least {}kB/s", BANDWIDTH_MIN / 1000),
     )?;
     Some(rate)
+}
+
+/// `data-per-broker` is shared among the topics without `data`, so there has to be one.
+pub(super) fn check_data(sink: &mut Sink<'_>, top: &Section<'_>, plan: &Plan) {
+    if let Some(entry) = top.entry("cluster")
+        && let Some(table) = entry.node.table()
+        && plan.cluster.data_per_broker.is_some()
+    {
+        let section = Section { path: "cluster", table, head: entry.key_span };
+        let is_shared = plan.topics.iter().any(|topic| topic.data.is_none());
+        require(sink, &section, "data-per-broker", is_shared, "left out, because every topic has `data`");
+    }
 }
 
 fn require(sink: &mut Sink<'_>, section: &Section<'_>, key: &str, holds: bool, expected: &str) -> Option<()> {

@@ -141,7 +141,7 @@ pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, sourc
         sets.push((plan.axis_values.clone(), own));
         variants.push((plan, marks));
     }
-    let expectations = counted::for_each_member(expectations, &sets);
+    let expectations = counted::for_each_member(sink, expectations, &sets);
     let expectations = refer::expectations(sink, expectations, &variants);
     if !sink.has_errors() {
         let sites =
@@ -266,7 +266,7 @@ fn plan(
         .collect();
     let label: Vec<String> =
         matrix.axes.iter().map(|axis| format!("{}={}", axis.name, axis_values[&*axis.name])).collect();
-    let of_site = |(own, Site { cluster, protocol, settings, load, marks, .. }): (usize, Site)| {
+    let of_site = |(own, Site { cluster, protocol, settings, load, marks, file, .. }): (usize, Site)| {
         let (faults, sites) = shared.for_site(own);
         let mut plan = Plan {
             label: label.join(", "),
@@ -290,6 +290,7 @@ fn plan(
         plan.tolerance = plan.leeway_for_faults();
         stream_topics::check(sink, &plan, &marks);
         connector::check(sink, &plan, &marks);
+        hardware::check_data(sink, &section_of(&file), &plan);
         Some((plan, marks))
     };
     let (mut plans, marks): (Vec<Plan>, Vec<Marks>) =

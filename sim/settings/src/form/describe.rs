@@ -72,6 +72,41 @@ pub(crate) fn is_form(text: &str) -> bool {
     content(text).any(|(_, line)| Line::of(line).is_some_and(|line| !matches!(line, Line::Partition { .. })))
 }
 
+/// The first line of the tools' output that cannot be read, and what to do. Skipping it would drop settings or replicas.
+pub(crate) fn unreadable(text: &str) -> Option<String> {
+    const LABELS: [&str; 7] =
+        ["Topic:", "PartitionCount:", "ReplicationFactor:", "Configs:", "Replicas:", "Isr:", "sensitive="];
+    const SAVE: &str =
+        "Redirect the tool's output to a file, unchanged: kafka-topics --describe > topics.txt";
+    let is_of_topics = |line: &str| {
+        line.contains("Topic:") && (line.contains("PartitionCount:") || line.contains("Replicas:"))
+    };
+    let has_header = is_form(text);
+    if !has_header && !content(text).any(|(_, line)| is_of_topics(line)) {
+        return None;
+    }
+    let lines: Vec<_> = content(text).map(|(number, line)| (number, line.trim(), Line::of(line))).collect();
+    let known = |index: Option<usize>| index.and_then(|index| lines.get(index)).and_then(|it| it.2.as_ref());
+    let broken = lines.iter().enumerate().find(|(index, (_, line, read))| {
+        let is_rest = line.contains('=') && !line.contains(char::is_whitespace);
+        let continues = match (known(index.checked_sub(1)), known(Some(index + 1))) {
+            (Some(Line::Topic { .. }), Some(Line::Partition { .. })) => true,
+            (Some(Line::Topic { .. } | Line::Header { .. }), _) => is_rest,
+            _ => false,
+        };
+        read.is_none() && (continues || LABELS.iter().any(|label| line.contains(label)))
+    });
+    if let Some((_, (number, ..))) = broken {
+        return Some(format!(
+            "line {number}: this is not a complete line of the output of --describe; it may be wrapped, or have a prefix such as a timestamp. {SAVE}"
+        ));
+    }
+    let (number, ..) = lines.iter().find(|it| !has_header && it.2.is_some())?;
+    Some(format!(
+        "line {number}: this partition's topic has no line with `PartitionCount:`, so its settings are not known. {SAVE}"
+    ))
+}
+
 /// The settings in `a=1,b=2,3`, where the value of `b` is a list.
 fn listed(settings: &str, line: usize) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();

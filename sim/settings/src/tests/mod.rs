@@ -318,6 +318,26 @@ fn the_output_of_the_tools_describes_topics_and_brokers() {
 }
 
 #[test]
+fn broken_output_of_the_tools_is_refused_with_its_line() {
+    let topic = "Topic: a\tPartitionCount: 1\tReplicationFactor: 1\tConfigs: retention.ms=5";
+    let partition = "\tTopic: a\tPartition: 0\tLeader: 1\tReplicas: 1\tIsr: 1";
+    for (text, line) in [
+        (format!("{topic},\nunclean.leader.election.enable=true\n{partition}"), 2),
+        (format!("{topic},\nunclean.leader.election.enable=true"), 2),
+        (format!("{topic}\n000\n{partition}"), 2),
+        (format!("{topic}\n{}", partition.replace("Replicas: 1", "Replicas: 1\n,2")), 3),
+        (format!("{}\n{partition}", topic.replace("Factor", "\nFactor")), 1),
+        (format!("10:00:00 {topic}\n10:00:00 {partition}"), 1),
+        (format!("\n{partition}"), 2),
+    ] {
+        let why = decode("t.txt", text.as_bytes()).expect_err(&text);
+        assert!(why.starts_with(&format!("line {line}: ")) && why.contains("> topics.txt"), "{text}\n{why}");
+    }
+    let session = format!("$ kafka-topics --bootstrap-server=a:1 --describe\n{topic}\n{partition}\n$");
+    assert!(decode("t.txt", session.as_bytes()).is_ok());
+}
+
+#[test]
 fn librdkafka_commits_before_processing_unless_the_application_stores_offsets() {
     let is_early = |text: &str| reading("p", &format!("group.id=a\n{text}"), Consumer).commits_early;
     assert!(is_early("sasl.username=a") && is_early("fetch.wait.max.ms=5"));

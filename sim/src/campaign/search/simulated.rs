@@ -6,6 +6,7 @@ use std::time::Duration;
 use tribunal_results::artifact::{ClientImpact, ClientKind, Limit, RateSearch, RateStep};
 use tribunal_results::format;
 use tribunal_scenario::expr::{Facts, Metric, Quantity, Value, Window};
+use tribunal_scenario::plan::ProducerPlan;
 use tribunal_scenario::{Plan, Scenario};
 
 use super::{Bound, Condition, HOLD, Search, bench_latency, has_enough};
@@ -112,16 +113,26 @@ impl Searcher<'_> {
         };
         let lacks_samples =
             |quantity: &Quantity, window: Option<&Window>| confirms && step.lacks_samples(quantity, window);
+        let exceeds_quota = plan.producers.iter().any(is_at_its_quota);
         // An overload explains what a run leaves undecided, but no broken promise.
         let failure = (summary.abandoned.clone().map(|why| (why, Limit::Stopped)))
             .or_else(|| unsound(|verdict| *verdict == Verdict::Broken))
             .or_else(|| step.overload(plan, &summary))
-            .or_else(|| Some((self.bound.missed(&step)?, Limit::Cluster)))
+            .or_else(|| {
+                Some((self.bound.missed(&step)?, if exceeds_quota { Limit::Quota } else { Limit::Cluster }))
+            })
             .or_else(|| unsound(|verdict| !matches!(verdict, Verdict::Held | Verdict::NotTested { .. })))
             .or_else(|| self.bound.unconfirmed(lacks_samples, "`duration`"));
         let achieved = format::total(measured.throughput.values().map(Throughput::records_per_second));
         (achieved, measured.latency.all, failure)
     }
+}
+
+/// A quota also counts the bytes around the values, so it delays a producer before the values alone exceed it.
+fn is_at_its_quota(table: &ProducerPlan) -> bool {
+    ProducerPlan { quota: table.quota.map(|quota| quota / 10 * 9), ..table.clone() }
+        .exceeded_quota()
+        .is_some()
 }
 
 /// A step that has run.
@@ -149,10 +160,8 @@ impl Step<'_> {
             return Some((format!("{} failed{why}", format::plural(failed, "send")), Limit::Cluster));
         }
         let of_client = |client: &ClientImpact| {
-            let exceeds_quota = plan
-                .producers
-                .iter()
-                .any(|table| table.name == client.name && table.exceeded_quota().is_some());
+            let exceeds_quota =
+                plan.producers.iter().any(|table| table.name == client.name && is_at_its_quota(table));
             let limit = match client.kind {
                 ClientKind::Producer if exceeds_quota => Limit::Quota,
                 ClientKind::Producer | ClientKind::Connector => Limit::Cluster,

@@ -99,7 +99,13 @@ impl Condition {
         let broker = &plan.cluster.config;
         let windows = u32::try_from(broker.quota_window_num).unwrap_or(u32::MAX).saturating_mul(2);
         let of_quotas = has_quota.then(|| broker.quota_window_size.saturating_mul(windows));
-        waits.map(|wait| wait.saturating_mul(WAITS)).chain(of_quotas).fold(LENGTH.0, Duration::max)
+        // Each step meets a pause of every broker.
+        let of_pauses = plan.cluster.cpu.pauses.map(|(length, gap)| length.max() + gap.max);
+        waits
+            .map(|wait| wait.saturating_mul(WAITS))
+            .chain(of_quotas)
+            .chain(of_pauses)
+            .fold(LENGTH.0, Duration::max)
     }
 
     /// The most records that a step may measure, so that the one which confirms it fits in a run.

@@ -129,10 +129,16 @@ impl Doubts<'_> {
             && let Some(least) = self.facts.value(quantity, None).filter(|least| *least != WITHOUT_END)
         {
             let most = if matches!(least, Value::Count(_)) { ANY_NUMBER } else { WITHOUT_END };
-            return (
-                Some(least..=most),
-                Some(format!("{fault} had not finished when the load ended; increase `duration`")),
+            let why = operation.obstacle.as_ref().map_or_else(
+                || format!("{fault} had not finished when the load ended; increase `duration`"),
+                |obstacle| obstacle.why.text.clone(),
             );
+            return (Some(least..=most), Some(why));
+        }
+        if let Term::Quantity(Quantity::Lost) = term
+            && let Some(why) = &self.facts.measured.impact.erased
+        {
+            return (term.value(&self.facts, window).map(|least| least..=ANY_NUMBER), Some(why.clone()));
         }
         let doubt = match term {
             Term::Quantity(quantity) if self.facts.measured.sites.is_empty() => self.doubt(quantity, window),

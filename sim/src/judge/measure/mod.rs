@@ -399,7 +399,7 @@ fn measure_site(plan: &Plan, run: &RunOutcome) -> Measured {
         groups: group::measure(plan, run, end),
         lost: losses.map(Finding::violated),
         lost_window: losses.map(loss::window),
-        resources: resources::measure(plan, &run.metrics.usage, load, &felt),
+        resources: resources::measure(plan, run, load, &felt),
         between_racks: run.between_racks,
         streams: streams::of(plan, run),
         connectors: connectors::of(plan, run),

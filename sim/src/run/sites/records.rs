@@ -175,6 +175,19 @@ impl<'a> Records<'a> {
         (0..self.all.len()).filter(is_only).count() as u64
     }
 
+    /// Since when a site had a copy of a record at `at`, if it lost that copy later.
+    fn lost_after(&self, site: usize, record: &Record<'a>, at: Instant) -> Option<Instant> {
+        let is_direct_copy = |holder: &&Holder<'a>| {
+            let from = &holder.lineage;
+            holder.site == site
+                && from.hops.len() == 1
+                && from.site == record.site
+                && *from.topic == record.partition.topic
+        };
+        let pair = self.pair(self.holders.iter().find(is_direct_copy)?, 0, record.partition.partition)?;
+        pair.lost_copies(record.written.offset).iter().find(|(_, until)| at < *until).map(|(since, _)| *since)
+    }
+
     /// The records that a site had acknowledged by `stopped` and the other one did not have at `at`, and the age of the oldest.
     pub(super) fn behind(
         &self,
@@ -183,7 +196,10 @@ impl<'a> Records<'a> {
         at: Instant,
     ) -> (u64, Duration) {
         let own = self.all.iter().enumerate().filter(|(_, record)| record.site == from);
-        let arrived = |index: usize| self.places(to, index).filter_map(|place| place.since).min();
+        let arrived = |index: usize| {
+            let kept = self.places(to, index).filter_map(|place| place.since);
+            kept.chain(self.lost_after(to, &self.all[index], at)).min()
+        };
         // Compaction may remove a record before it is mirrored.
         let is_due = |index: usize| {
             arrived(index).is_some() || self.places(from, index).all(|place| place.state != State::Superseded)

@@ -220,6 +220,97 @@ fn data_that_cannot_be_copied_under_the_load_has_no_check_mark_although_the_simu
     assert_ne!(headline(&ran.artifact).outcome, Outcome::Held);
 }
 
+/// Two partitions of 1 TB on brokers 1 to 3, and a fourth broker.
+fn with_data(seconds: u32, more: &str) -> Ran {
+    ran(&[
+        &format!("run = {{ duration = '{seconds}s', network = 'direct' }}\ncluster.brokers = 4"),
+        "topic.orders = { replicas = [[1, 2, 3], [1, 2, 3]], data = '2TB' }\nproducer.shop = { topic = 'orders', rate = '10/s' }",
+        more,
+    ])
+}
+
+const MOVE: &str = "fault.op = { at = '1s', action = 'reassign', partition = 'orders/0', replicas = [1, 2, 4], throttle = '50MB/s' }";
+
+#[test]
+fn reassignments_with_existing_data_share_a_throttle_unless_one_waits_for_the_other() {
+    let hours = |trigger: &str| {
+        let other = MOVE
+            .replace("op = { at = '1s'", &format!("other = {{ {trigger}"))
+            .replace("orders/0", "orders/1");
+        let ran = with_data(5, &format!("{MOVE}\n{other}"));
+        let all = ran.variant().figures.impact.operations.values();
+        all.map(|it| it.time_under_load().expect("a duration") / 3_600_000_000_000).collect::<Vec<_>>()
+    };
+    assert_eq!(["at = '1s'", "at = '3s'", "after = 'op.end'"].map(hours), [[11, 11], [11, 11], [5, 5]]);
+}
+
+#[test]
+fn a_slow_processor_limits_an_extrapolation() {
+    with_data(3, &format!("{MOVE}\ncluster.cpu.per-kib = '100us'"))
+        .says(Word::Held, &["limited by the processor of broker 4"]);
+}
+
+#[test]
+fn an_extrapolation_is_undecided_beside_a_fault_that_lasts() {
+    for (fault, why) in [
+        (
+            "action = 'slow-link', target = 'link(broker 1, broker 4)', latency = '50ms'",
+            "lasts until the load ends",
+        ),
+        ("action = 'crash', target = 'broker 4'", "lasts until the load ends"),
+        (
+            "action = 'alter-config', target = 'all-brokers', config = { 'leader.replication.throttled.rate' = 5000000 }",
+            "changes a throttle later",
+        ),
+    ] {
+        let ran = with_data(
+            5,
+            &format!(
+                "expect = [{{ that = 'duration(op) < 7h' }}]\n{MOVE}\nfault.other = {{ at = '3s', {fault} }}"
+            ),
+        );
+        ran.says(Word::Undecided, &[why, "it would take about 5.5"]);
+        assert!(
+            ran.artifact.expectations.iter().all(|it| it.line == 0 || it.status != ExpectationStatus::Met)
+        );
+    }
+}
+
+#[test]
+fn existing_data_has_no_check_mark_if_every_replica_loses_its_files() {
+    let wipe = |target: &str| {
+        let fault =
+            format!("fault.wipe = {{ at = '1s', action = 'replace-disk', target = '{target}', for = '1s' }}");
+        let archive =
+            "topic.archive = { replicas = [[4]], data = '500GB' }\nexpect = [{ that = 'lost == 0' }]";
+        with_data(4, &format!("{archive}\n{fault}"))
+    };
+    let is_met = |ran: &Ran| {
+        ran.artifact.expectations.iter().any(|it| it.line > 0 && it.status == ExpectationStatus::Met)
+    };
+    let erased = wipe("broker 4");
+    erased.says(Word::Undecided, &["Existing data may be lost", "archive/0", "500 GB"]);
+    assert!(!is_met(&erased) && is_met(&wipe("broker 3")));
+}
+
+#[test]
+fn a_rolling_restart_that_waits_for_existing_data_has_no_duration() {
+    with_data(
+        60,
+        "fault.wipe = { at = '1s', action = 'replace-disk', target = 'broker 3', for = '1s' }
+        fault.op = { at = '3s', action = 'rolling-restart' }",
+    )
+    .says(Word::Undecided, &["waits for broker 3 to copy its existing data again"]);
+}
+
+#[test]
+fn data_per_broker_needs_a_topic_without_data() {
+    let text =
+        "format = 1\nname = 't'\nrun.duration = '1s'\ncluster.data-per-broker = '2TB'\ntopic.t.data = '1GB'";
+    let problem = parse("t", text).map(|_| ()).expect_err("it has no effect").render(false, 400);
+    assert!(problem.contains("every topic has `data`"), "{problem}");
+}
+
 const WITH_A_FILE: &str = "format = 1\nname = 't'\nrun.duration = '2s'\ncluster.brokers = 4\ntopic.orders.replicas = [[1, 2], [2, 3]]
 producer.shop = { topic = 'orders', rate = '5/s' }\nfault.op = { at = '1s', action = 'reassign', reassignment-json-file = 'plan.txt' }\n";
 const CURRENT: &str = r#"Current partition replica assignment

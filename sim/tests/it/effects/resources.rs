@@ -161,3 +161,39 @@ fn an_overload_counts_although_the_run_is_too_short_for_a_second_of_backlog() {
     ran(&[&short, &requests(1_600), "cluster.cpu.per-request = '1ms'"])
         .is_too_slow_for("the processor of broker 1");
 }
+
+#[test]
+fn followers_that_fall_behind_take_the_check_mark_before_they_leave_the_isr() {
+    let with = |rate: &str| {
+        ran(&[&format!(
+            "run = {{ duration = '5s', network = 'direct' }}
+            cluster = {{ racks = ['a', 'b', 'c'], latency-between-racks = '20ms', client-latency = '200us' }}
+            topic.t = {{ partitions = 1, replication = 3 }}
+            producer.p = {{ topic = 't', rate = '{rate}', value-size = '10kB', config.acks = '1' }}"
+        )])
+    };
+    with("3MB/s").is_too_slow_for("Followers fell behind");
+    assert_eq!(headline(&with("500kB/s").artifact).word, Word::Held);
+}
+
+#[test]
+fn a_disk_is_judged_at_the_rate_that_lasts_and_also_while_a_broker_is_down() {
+    let with = |rate: &str, fault: &str| {
+        ran(&[
+            "run = { duration = '12s', network = 'direct' }\ncluster.disk.bandwidth = '200kB/s'",
+            "topic.t = { partitions = 3, replication = 3, config = { 'min.insync.replicas' = 2 } }",
+            &format!("producer.p = {{ topic = 't', value-size = '5kB', rate = {rate} }}\n{fault}"),
+        ])
+    };
+    let steps = |first, last| {
+        format!("[{{ from = '0s', rate = '{first}kB/s' }}, {{ from = '7s', rate = '{last}kB/s' }}]")
+    };
+    with(&steps(10, 300), "").is_too_slow_for("does not keep up with the load");
+    with("'300kB/s'", "fault.down = { at = '0s', action = 'restart', target = 'broker 3', for = '11s' }")
+        .is_too_slow_for("The disk of broker");
+    assert_eq!(
+        headline(&with(&steps(400, 50), "").artifact).word,
+        Word::Held,
+        "the page cache takes a burst"
+    );
+}

@@ -251,3 +251,32 @@ crash = { at = "8s", action = "crash", target = "stream count", for = "1s" }"#;
     }
     assert!(with(&[], &[]).variants[0].verdicts.iter().all(|one| one.guarantee != "no-aborted-copy"));
 }
+
+#[test]
+fn a_copy_in_a_lost_site_saves_no_record() {
+    let west =
+        |at: &str| format!(r#"other = {{ at = "{at}", action = "power-loss", target = "site west" }}"#);
+    let (early, late) = (west("4s"), west("14s"));
+    for faults in [&[early.as_str(), LOSS][..], &[LOSS, late.as_str()], &[LOSS, SWITCH, late.as_str()]] {
+        let artifact = with(faults, &[]);
+        let (all, said) = (&artifact.variants[0].figures, paragraph(&artifact));
+        assert_eq!(all.lost, all.acked, "{said}");
+        assert_eq!(all.impact.whole.harm().lost, all.acked, "{said}");
+        assert!(!said.contains("would repeat"), "{said}");
+    }
+}
+
+#[test]
+fn the_rpo_of_a_failover_leaves_out_what_the_new_site_loses_later() {
+    let wipe = r#"wipe = { at = "13s", action = "replace-disk", target = ["broker west:1", "broker west:2", "broker west:3"], for = "1s" }"#;
+    let artifact = with(&[SWITCH, wipe], &[("16s", "30s")]);
+    assert!(figures(&artifact).moves[0].behind.total < 10, "{:?}", figures(&artifact).moves);
+}
+
+#[test]
+fn a_mirror_repeats_nothing_in_a_site_that_is_lost() {
+    let artifact = with(&[LOSS.replace("site east", "site west").as_str()], &[]);
+    let (all, mirror) = (&artifact.variants[0].figures, &figures(&artifact).mirrors["copy"]);
+    assert!(mirror.duplicates == 0 && mirror.copied + 200 < all.acked, "{mirror:?}");
+    assert_eq!(all.impact.whole.harm().repeated, 0);
+}

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use tribunal_load::survey::Survey;
-use tribunal_scenario::Diagnostics;
 use tribunal_sim::campaign::verdict::Exit;
 
 use super::starter::{FORMS, Files, Starter, starter};
@@ -70,10 +69,16 @@ pub(super) fn new(arguments: &NewArguments, streams: &mut Streams<'_>) -> io::Re
         return Err(files::already_exists(&path));
     }
     let survey = arguments.cluster.read(&|topic| arguments.settings.chooses(topic), streams)?;
+    let is_watched = survey.is_some();
     let starter = match starter(&files::stem(&path.to_string_lossy()), &arguments.settings, survey, folder) {
         Ok(starter) => starter,
         Err(problem) => return super::refuse(streams, &problem),
     };
+    // The copy of a running cluster is kept even with errors, because watching it again takes time.
+    if !is_watched && checked(folder, &path.to_string_lossy(), &starter.text, streams)?.is_none() {
+        let problem = format!("{} was not created; correct the errors above, and try again", path.display());
+        return super::refuse(streams, &problem);
+    }
     files::put_new(&path, &starter.text)?;
     write!(streams.out, "{}", summary(&starter, streams.style.width))?;
     let file = tribunal_sim::judge::exhibit::quoted(&path.to_string_lossy());
@@ -117,13 +122,14 @@ pub(super) fn read(
         Ok(starter) => starter,
         Err(problem) => return super::refuse(streams, &problem).map(|_| None),
     };
-    let loaded = loaded(&starter.text).map_err(|mut problems| {
+    Ok(checked(Path::new(""), TRIAL, &starter.text, streams)?.map(|loaded| (loaded, starter)))
+}
+
+/// The scenario in a text whose files are in `folder`. Errors go to stderr.
+fn checked(folder: &Path, name: &str, text: &str, streams: &mut Streams<'_>) -> io::Result<Option<Loaded>> {
+    let loaded = tribunal_scenario::parse_in(folder, name, text).map_err(|mut problems| {
         problems.problems.retain(|problem| !is_idle(problem));
         problems
     });
-    Ok(super::valid(loaded, streams)?.map(|loaded| (loaded, starter)))
-}
-
-fn loaded(text: &str) -> Result<Loaded, Diagnostics> {
-    tribunal_scenario::parse_in(Path::new(""), TRIAL, text)
+    super::valid(loaded, streams)
 }

@@ -9,7 +9,7 @@ use regex_lite::Regex;
 use tribunal_engine::config::text::Text;
 use tribunal_engine::config::{Scope, kafka, key};
 use tribunal_engine::driver::real::FileLimit;
-use tribunal_load::survey::{MoreKeys, Survey, Tables};
+use tribunal_load::survey::{MoreKeys, Survey, Tables, changed_replication};
 use tribunal_settings::{Reading, RemarkKind, Source};
 
 use super::placement::Placement;
@@ -351,17 +351,24 @@ impl Shape {
         let replicas = given.map_or(unset, number).unwrap_or(THREE);
         let internal = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"];
         let internal = internal.into_iter().filter_map(|name| number(broker.value(name)?));
-        let placement = Placement::of(topic, BROKERS_MAX);
+        let placement = Placement::of(topic, racks, BROKERS_MAX);
         let needed = internal.chain([racks]).chain(placement.as_ref().map(Placement::brokers));
         let brokers = needed.fold(replicas, u8::max).clamp(THREE, BROKERS_MAX);
         let (mut keys, mut assumed) = (String::new(), vec![format!("{brokers} brokers")]);
         match &placement {
             Some(placement) => {
                 keys += &placement.key();
+                assumed.extend(placement.assumed.clone());
                 assumed.extend(placement.renumbering());
             }
             None if topic.placement.is_empty() => {}
-            None => assumed.push("a new placement of the replicas".to_owned()),
+            None => {
+                let changed = changed_replication(&topic.placement, replicas.min(brokers).into());
+                assumed.extend(
+                    changed.map(|how| format!("a changed replication factor in some partitions ({how})")),
+                );
+                assumed.push("a new placement of the replicas".to_owned());
+            }
         }
         if topic.partitions.is_none() && broker.value("num.partitions").is_none() {
             keys += &format!("partitions = {THREE}\n");

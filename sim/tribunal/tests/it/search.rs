@@ -63,6 +63,29 @@ fn the_highest_rate_is_one_that_the_consumers_keep_up_with_also_while_a_rack_is_
     assert!(refused(&folder, "shrink out/report.html").contains("cannot be shrunk"));
 }
 
+const ALONE: &str = r#"format = 1
+name = "Alone"
+run = { duration = "1s", seeds = 1, network = "direct" }
+topic.orders = { partitions = 1, replication = 1 }
+cluster.brokers = 1
+"#;
+
+#[test]
+fn every_step_meets_a_pause_of_the_broker() {
+    let more = "cluster.cpu = { pause = '400ms', pause-every = '4s' }\nproducer.shop = { topic = 'orders', rate = '2000/s' }";
+    let (exit, text, artifact) =
+        run(&with_file("paused", &format!("{ALONE}{more}")), "--find-rate p99(produce)<100ms");
+    assert_eq!((exit, artifact.searches[0].highest_per_second), (Some(3), None), "{text}");
+}
+
+#[test]
+fn a_quota_is_named_although_the_values_alone_do_not_exceed_it() {
+    let more = "producer.shop = { topic = 'orders', rate = '25/s', value-size = '1kB', quota = '50kB/s' }";
+    let (_, text, artifact) =
+        run(&with_file("quota", &format!("{ALONE}{more}")), "--find-rate p50(produce)<1s");
+    assert_eq!(artifact.searches[0].limit, Limit::Quota, "{text}");
+}
+
 #[test]
 fn a_rate_that_no_replica_commits_is_no_answer() {
     let text = r#"format = 1

@@ -216,6 +216,60 @@ fn the_output_of_kafka_topics_gives_all_its_topics() {
     assert!(problem.contains("1001 topics") && problem.contains("--topics"), "{problem}");
 }
 
+/// The output of `kafka-topics --describe` for a topic whose partitions have these replicas.
+fn described(name: &str, partitions: &[&str]) -> String {
+    let (count, factor) = (partitions.len(), partitions[0].split(',').count());
+    let header = format!("Topic: {name}\tPartitionCount: {count}\tReplicationFactor: {factor}\tConfigs: \n");
+    let lines = partitions.iter().enumerate();
+    let lines = lines.map(|(index, ids)| format!("\tTopic: {name}\tPartition: {index}\tReplicas: {ids}\n"));
+    std::iter::once(header).chain(lines).collect()
+}
+
+#[test]
+fn a_broker_without_replicas_keeps_its_place_among_the_racks() {
+    let folder = folder("survey-gap");
+    let one = described("parcels", &["1001,1004", "1002,1004"]);
+    for (name, text) in [("one", one.clone()), ("two", one + &described("audit", &["1001,1002"]))] {
+        fs::write(folder.join(format!("{name}.txt")), text).expect("written");
+        done(&folder, &format!("new {name} --topic {name}.txt --racks a,b,c,a"));
+        let written = fs::read_to_string(folder.join(format!("{name}.toml"))).expect("a scenario");
+        for part in ["replicas = [[1, 4], [2, 4]]", r#"racks = ["a", "b", "c", "a"]"#] {
+            assert!(written.contains(part), "no `{part}` in: {written}");
+        }
+    }
+}
+
+#[test]
+fn a_changed_replication_factor_is_named() {
+    let folder = folder("survey-uneven");
+    let one = described("parcels", &["1,2,3", "2", "3,1,2"]);
+    fs::write(folder.join("one.txt"), &one).expect("written");
+    fs::write(folder.join("two.txt"), one + &described("audit", &["1,2"])).expect("written");
+    for command in
+        ["trial --topic one.txt --seed 1 --jobs 1 --no-advice --no-report", "new two --topic two.txt"]
+    {
+        let output = tribunal(&folder, command);
+        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(
+            said.contains("a changed replication factor") && said.contains("(3 in place of 1)"),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn new_creates_no_file_from_input_that_it_cannot_read() {
+    let folder = folder("survey-unreadable");
+    fs::write(folder.join("t.txt"), format!("10:00:00 {}", described("parcels", &["1"]))).expect("written");
+    fs::write(folder.join("p.properties"), "acks=often\n").expect("written");
+    assert!(refused(&folder, "new none --topic t.txt").contains("t.txt: line 1: "));
+    let output = tribunal(&folder, "new none --producer p.properties");
+    assert_eq!((output.status.code(), output.stdout.len()), (Some(2), 0));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("none.toml was not created"));
+    assert!(!folder.join("none.toml").exists());
+}
+
 #[test]
 fn a_served_cluster_under_load_is_copied_and_left_as_it_is() {
     let cluster = Cluster::start(&[("replica.lag.time.max.ms", "12000")]).expect("a cluster");

@@ -60,6 +60,7 @@ pub(super) fn add_replication(impact: &mut Impact, site: Site<'_>) {
         let text = tribunal_results::out_of_sync(&partition.to_string(), nanos(time.length()), site.run.seed);
         (None, Explanation { text, causes: Vec::new() })
     });
+    impact.erased = impact.erased.take().or_else(|| operation::erased(site.plan, site.run));
     let operations = operation::of(site.plan, site.run);
     operations.iter().for_each(|(fault, operation)| impact.add_operation(fault, operation));
     let throttled = operations.iter().filter_map(|(fault, operation)| {

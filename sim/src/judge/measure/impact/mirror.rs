@@ -13,6 +13,7 @@ use super::work::{End, Work, stops};
 use super::{Facts, Harm, Pace, Site, When};
 use crate::evidence::history::Written;
 use crate::judge::measure::leaders_at;
+use crate::judge::measure::sites::is_after_loss;
 
 pub(super) fn facts(sites: &[Site<'_>], table: &MirrorPlan) -> Facts {
     let (source, target) = (sites[table.from], sites[table.to]);
@@ -46,7 +47,7 @@ pub(super) fn facts(sites: &[Site<'_>], table: &MirrorPlan) -> Facts {
             };
             facts.work.extend(work);
         }
-        for copy in &pair.copies {
+        for copy in pair.copies.iter().filter(|copy| !is_after_loss(target.run, copy.since)) {
             let when = copy.since.map_or(When::Unknown, When::At);
             facts.harm.extend(copy.is_repeat.then(|| (Harm::Repeated, when.clone(), 1)));
             facts.harm.extend((!copy.is_whole).then_some((Harm::Wrong, when, 1)));

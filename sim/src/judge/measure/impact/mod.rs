@@ -200,13 +200,16 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, measured: &Measured) -> (Impact,
     (impact, events)
 }
 
-/// The records that only a lost site has, with the table that they count for: its first mirror, or else its first client.
+/// The records that only a lost site has, with the table that they count for: its first mirror, its first client, or a mirror into it.
 fn lost_with_sites<'a>(sites: &[Site<'a>], measured: &Measured) -> Vec<(&'a str, (Harm, When, u64))> {
     let of_site = |(name, fault, records): &(String, String, u64)| {
         let Site { plan, run, .. } = sites.iter().find(|site| site.plan.sites.name() == name)?;
         let mirror = sites[0].plan.sites.mirrors.iter().find(|mirror| mirror.from == plan.sites.own);
-        let table =
-            mirror.map(|mirror| mirror.name.as_str()).or_else(|| plan.clients().next().map(Client::name))?;
+        let inbound = sites[0].plan.sites.mirrors.iter().find(|mirror| mirror.to == plan.sites.own);
+        let table = mirror
+            .map(|mirror| mirror.name.as_str())
+            .or_else(|| plan.clients().next().map(Client::name))
+            .or(inbound.map(|mirror| mirror.name.as_str()))?;
         let when = When::By(Some(fault.clone()), run.history.across.lost.as_ref()?.0);
         Some((table, (Harm::Lost(Fate::WithSite), when, *records)))
     };

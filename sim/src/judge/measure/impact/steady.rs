@@ -7,11 +7,13 @@ use tribunal_engine::time::Instant;
 use tribunal_results::Explanation;
 use tribunal_results::artifact::{Behind, Impact};
 use tribunal_results::resources::{Resource, percent};
-use tribunal_scenario::plan::Pace;
+use tribunal_scenario::plan::{Pace, ProducerPlan};
 
 use super::work::{Work, growth, steep_growth};
 use super::{Facts, Site, Span};
 use crate::judge::measure::in_sync::{self, Gone};
+
+const FOLLOWERS: &str = "Followers fell behind.";
 
 /// The time after the warm-up; `None` in a run without one.
 fn measured(site: Site<'_>) -> Option<Span> {
@@ -34,20 +36,29 @@ pub(super) fn behind(site: Site<'_>, facts: &Facts) -> Option<Behind> {
     Some(Behind { records: records?, at_the_end: false, why: None })
 }
 
-/// The load until the first fault; `None` unless every rate is constant.
+/// The load from the last change of a rate until the first fault; `None` if a rate is unlimited, or falls and may leave a backlog.
 fn before_faults(Site { plan, run, measured }: Site<'_>) -> Option<Span> {
     let (start, faults) = (measured.load.start, run.faults.iter().filter_map(|fault| fault.began));
     let end = faults.fold(measured.load.end.min(start.after(plan.run.duration)), Instant::min);
-    plan.producers
-        .iter()
-        .all(|table| table.pace == Pace::Constant)
-        .then_some(Span { start, end: end.max(start) })
+    let start = start.after(plan.steady_from());
+    let never_falls = |table: &ProducerPlan| match &table.pace {
+        Pace::Constant => true,
+        Pace::Steps(steps) => steps.is_sorted_by_key(|step| step.rate.per_second()),
+        Pace::Unlimited => false,
+    };
+    plan.producers.iter().all(never_falls).then_some(Span { start, end: end.max(start) })
 }
 
 /// Notes if replicas could not go on like this.
 pub(super) fn add_replicas(impact: &mut Impact, site: Site<'_>) {
-    let Some(time) = measured(site) else { return };
-    let why = left_the_isr(site, time).or_else(|| slow_followers(site, time)).or_else(|| slow_disk(site));
+    let why = match measured(site) {
+        Some(time) => {
+            left_the_isr(site, time).or_else(|| slow_followers(site, time)).or_else(|| slow_disk(site))
+        }
+        None => before_faults(site)
+            .and_then(|time| steep_growth(&uncommitted(site), time, Duration::ZERO))
+            .map(|_| FOLLOWERS.to_owned()),
+    };
     let behind = &mut impact.whole.cluster.behind;
     *behind = behind.take().or(why.map(|text| Explanation { text, causes: Vec::new() }));
 }
@@ -62,8 +73,8 @@ fn left_the_isr(site: Site<'_>, time: Span) -> Option<String> {
     )
 }
 
-/// Without acks=all, no producer waits for followers, and they stay in the ISR for longer than a step lasts.
-fn slow_followers(site: Site<'_>, time: Span) -> Option<String> {
+/// Each append, until it was committed.
+fn uncommitted(site: Site<'_>) -> Vec<Work> {
     let partitions = site.run.view.partitions.iter().filter(|(partition, _)| !partition.topic.is_internal());
     let mut work = Vec::new();
     for (partition, state) in partitions {
@@ -73,7 +84,12 @@ fn slow_followers(site: Site<'_>, time: Span) -> Option<String> {
         );
     }
     work.sort_by_key(|one| one.due);
-    growth(&work, time, margin(time, Duration::ZERO))?;
+    work
+}
+
+/// Without acks=all, no producer waits for followers, and they stay in the ISR for longer than a step lasts.
+fn slow_followers(site: Site<'_>, time: Span) -> Option<String> {
+    growth(&uncommitted(site), time, margin(time, Duration::ZERO))?;
     let steps = in_sync::steps(&site.run.view, |partition| !partition.topic.is_internal());
     let too_few = steps.iter().find_map(|(partition, steps)| {
         let in_sync = steps.iter().rfind(|step| step.at < time.end)?.isr.len();
@@ -84,7 +100,7 @@ fn slow_followers(site: Site<'_>, time: Span) -> Option<String> {
             )
         })
     });
-    Some(too_few.unwrap_or_else(|| "Followers fell behind.".to_owned()))
+    Some(too_few.unwrap_or_else(|| FOLLOWERS.to_owned()))
 }
 
 /// The page cache hides a disk that is too slow for longer than a step lasts.

@@ -3,7 +3,7 @@
 //! A new replica has to copy its backlog, and the inflow of its partition. So a limit lets its replicas catch up at its rate less all the
 //! inflow that passes it. For a throttle that includes what replicas in sync fetch: Kafka counts those bytes, and delays only the others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use tribunal_engine::config::Scope;
@@ -24,6 +24,8 @@ pub(super) enum Limit {
     /// What a broker can send.
     Network(NodeId),
     Disk(NodeId),
+    /// What a broker can receive with its cores.
+    Processor(NodeId),
     /// The fetches of a follower, the second, from a leader.
     Connection(NodeId, NodeId),
 }
@@ -35,6 +37,7 @@ impl fmt::Display for Limit {
             Limit::Throttle(Side::Follower, id) => write!(f, "the follower throttle of broker {id}"),
             Limit::Network(id) => write!(f, "the network of broker {id}"),
             Limit::Disk(id) => write!(f, "the disk of broker {id}"),
+            Limit::Processor(id) => write!(f, "the processor of broker {id}"),
             Limit::Connection(from, to) => {
                 write!(f, "the bytes per round trip from broker {from} to broker {to}")
             }
@@ -52,6 +55,8 @@ pub(super) struct Usage {
     pub(super) inflow: f64,
     /// Indexes into [`Transfer::copies`].
     pub(super) copies: Vec<usize>,
+    /// The bytes that other reassignments copy through it meanwhile.
+    pub(super) of_others: f64,
 }
 
 pub(super) struct Capacity<'a> {
@@ -61,7 +66,7 @@ pub(super) struct Capacity<'a> {
 }
 
 impl<'a> Capacity<'a> {
-    /// With the load from `since` to its end.
+    /// With the load from `since`, or from its last change, to its end.
     pub(super) fn of(firing: Firing<'_>, transfer: &'a Transfer, since: Instant) -> Capacity<'a> {
         let mut new: BTreeMap<&TopicPartition, Vec<(NodeId, Option<usize>)>> = BTreeMap::new();
         for (index, copy) in transfer.copies.iter().enumerate() {
@@ -76,11 +81,15 @@ impl<'a> Capacity<'a> {
                 |side, id| transfer.throttles.covers(side, name, id).then_some(Limit::Throttle(side, id));
             let readers = firing.plan.clients().filter(|client| client.inputs().contains(&&name.topic));
             let mut passes: Vec<_> = readers.map(|_| (Limit::Network(leader), None)).collect();
-            passes.push((Limit::Disk(leader), None));
+            passes.extend([(Limit::Disk(leader), None), (Limit::Processor(leader), None)]);
             let old = source.replicas.iter().filter(|id| **id != leader).map(|id| (*id, None));
             for (follower, copy) in old.chain(new.get(name).into_iter().flatten().copied()) {
-                let path =
-                    [Limit::Network(leader), Limit::Connection(leader, follower), Limit::Disk(follower)];
+                let path = [
+                    Limit::Network(leader),
+                    Limit::Connection(leader, follower),
+                    Limit::Disk(follower),
+                    Limit::Processor(follower),
+                ];
                 let throttles =
                     throttle(Side::Leader, leader).into_iter().chain(throttle(Side::Follower, follower));
                 // Old data is not in the leader's page cache.
@@ -103,6 +112,14 @@ impl<'a> Capacity<'a> {
                 }
                 Limit::Network(_) => cluster.network.bandwidth as f64,
                 Limit::Disk(_) => cluster.disk.bandwidth as f64,
+                Limit::Processor(_) => {
+                    // The responses of one leader use one core at a time.
+                    let sources =
+                        usage.copies.iter().map(|copy| &transfer.sources[&transfer.copies[*copy].partition]);
+                    let leaders: BTreeSet<NodeId> = sources.map(|source| source.leader).collect();
+                    let cores = leaders.len().min(cluster.cpu.cores.into()) as f64;
+                    cores * 1024e9 / cluster.cpu.nanos_per_kib as f64
+                }
                 Limit::Connection(from, to) => of_connection(firing, (from, to), usage.copies.len()),
             };
             usage.rate.is_finite() && !usage.copies.is_empty()
@@ -113,7 +130,9 @@ impl<'a> Capacity<'a> {
 
 fn offsets_per_second(Firing { plan, run, .. }: Firing<'_>, name: &TopicPartition, since: Instant) -> f64 {
     let (start, end) = (run.load().0, run.load().0.after(plan.run.duration));
-    let since = since.min(start.after(plan.run.duration.saturating_sub(INFLOW_MIN)));
+    let before_the_end = |time| start.after(plan.run.duration.saturating_sub(time));
+    let steady = start.after(plan.steady_from()).min(before_the_end(Duration::from_secs(1)));
+    let since = since.min(before_the_end(INFLOW_MIN)).max(steady);
     let appends = run.view.partitions.get(name).map_or(&[][..], |partition| &partition.appends);
     let written =
         |at| appends.iter().take_while(|it| it.at <= at).map(|it| it.batch.last.0 + 1).max().unwrap_or(0);

@@ -1,6 +1,7 @@
 //! The figures of rolling restarts and reassignments, and what keeps them from finishing under the load.
 
 mod capacity;
+mod existing;
 mod reassignment;
 mod roll;
 
@@ -9,6 +10,8 @@ use tribunal_results::artifact::{Obstacle, ObstacleKind, Operation};
 use tribunal_results::{Explanation, operations};
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
+
+pub(super) use existing::erased;
 
 use crate::evidence::fault::FaultRecord;
 use crate::run::RunOutcome;
@@ -25,6 +28,7 @@ struct Firing<'a> {
 
 /// Each operation of a site, with the name of its fault.
 pub(super) fn of<'a>(plan: &Plan, run: &'a RunOutcome) -> Vec<(&'a str, Operation)> {
+    let shares = reassignment::shares(plan, run);
     let one = |fault: &'a FaultRecord| {
         let (began, action) = (fault.began?, &fault.planned(plan)?.1.action);
         let firing = Firing { plan, run, fault, name: &operations::named(action.name(), &fault.label()) };
@@ -36,9 +40,12 @@ pub(super) fn of<'a>(plan: &Plan, run: &'a RunOutcome) -> Vec<(&'a str, Operatio
         };
         let operation = match action {
             Action::RollingRestart => roll::complete(firing, operation),
-            Action::Reassign { .. } => {
-                reassignment::complete(firing, run.view.hits.transfers.get(&fault.label())?, operation)
-            }
+            Action::Reassign { .. } => reassignment::complete(
+                firing,
+                run.view.hits.transfers.get(&fault.label())?,
+                &shares,
+                operation,
+            ),
             _ => return None,
         };
         Some((fault.name.as_str(), operation))

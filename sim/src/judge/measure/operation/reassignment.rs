@@ -1,17 +1,20 @@
 //! What a reassignment moved, whether it can finish under the load, and what it would take with the data that is already there.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::Duration;
 use tribunal_results::artifact::{Extrapolation, Obstacle, ObstacleKind, Operation, OperationEnd};
 use tribunal_results::{Cause, Explanation, format};
+use tribunal_scenario::Plan;
 use tribunal_scenario::plan::THROTTLED_RATES;
 
 use super::capacity::{Capacity, Limit, Usage};
-use super::{Firing, nanos, obstacle};
+use super::{Firing, existing, nanos, obstacle};
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::operation::Transfer;
 use crate::evidence::view::ClusterEventKind;
+use crate::run::RunOutcome;
 
 /// The throttle that is proposed is this much above the load.
 const HEADROOM: f64 = 1.5;
@@ -22,7 +25,31 @@ struct Reassignment<'a> {
     capacity: Capacity<'a>,
 }
 
-pub(super) fn complete(firing: Firing<'_>, transfer: &Transfer, operation: Operation) -> Operation {
+/// What the new replicas of a reassignment take of each limit: their bytes with the existing data, and their inflow.
+pub(super) type Share<'a> = (&'a FaultRecord, BTreeMap<Limit, (f64, f64)>);
+
+/// Those of all reassignments, if there is existing data.
+pub(super) fn shares<'a>(plan: &Plan, run: &'a RunOutcome) -> Vec<Share<'a>> {
+    let one = |fault: &'a FaultRecord| {
+        let own = Reassignment::new(
+            Firing { plan, run, fault, name: "" },
+            run.view.hits.transfers.get(&fault.label())?,
+        );
+        let taken = own.capacity.limits.iter().map(|(limit, usage)| {
+            let copies = || usage.copies.iter().copied();
+            (*limit, (copies().map(|copy| own.size(copy)).sum(), copies().map(|copy| own.inflow(copy)).sum()))
+        });
+        Some((fault, taken.collect()))
+    };
+    run.faults.iter().filter(|_| plan.has_data()).filter_map(one).collect()
+}
+
+pub(super) fn complete(
+    firing: Firing<'_>,
+    transfer: &Transfer,
+    shares: &[Share<'_>],
+    operation: Operation,
+) -> Operation {
     let Firing { run, fault, name, .. } = firing;
     let moved_bytes = Some(transfer.copies.iter().map(|copy| copy.copied).sum());
     let operation = Operation { steps: transfer.copies.len() as u64, moved_bytes, ..operation };
@@ -47,15 +74,63 @@ pub(super) fn complete(firing: Firing<'_>, transfer: &Transfer, operation: Opera
         Some((ended, load_ended)) => OperationEnd::AfterLoad(nanos(ended.since(load_ended))),
         None => OperationEnd::Unfinished,
     };
-    let since = transfer.times.first().copied().or(transfer.planned).unwrap_or(run.load().0);
-    let own = Reassignment { firing, transfer, capacity: Capacity::of(firing, transfer, since) };
+    let mut own = Reassignment::new(firing, transfer);
     let seen = if end == OperationEnd::UnderLoad { None } else { own.seen_obstacle() };
-    let (extrapolated, computed) = own.extrapolation().unzip();
-    let obstacle = [computed.flatten(), seen].into_iter().flatten().max_by_key(|obstacle| obstacle.kind);
+    own.share(shares);
+    let (mut extrapolated, mut computed) =
+        own.extrapolation().map_or((None, None), |(it, why)| (Some(it), why));
+    if let Some(other) = existing::disturbance(firing, transfer)
+        && let Some(without) = extrapolated.take()
+    {
+        let time = without.duration_ns.map_or_else(
+            || "never finish".to_owned(),
+            |nanos| format!("take about {}", format::long_duration(nanos)),
+        );
+        let text = format!(
+            "it is unknown how long {name} takes with the existing data: without {other}, it would {time}"
+        );
+        computed = Some(obstacle(
+            ObstacleKind::Undecided,
+            text,
+            "Describe a lasting condition in `[cluster]`, or end the fault with `for`.",
+        ));
+    }
+    let obstacle = [computed, seen].into_iter().flatten().max_by_key(|obstacle| obstacle.kind);
     Operation { end, extrapolated, obstacle, ..operation }
 }
 
-impl Reassignment<'_> {
+impl<'a> Reassignment<'a> {
+    fn new(firing: Firing<'a>, transfer: &'a Transfer) -> Self {
+        let since = transfer.times.first().copied().or(transfer.planned).unwrap_or(firing.run.load().0);
+        Reassignment { firing, transfer, capacity: Capacity::of(firing, transfer, since) }
+    }
+
+    /// The bytes that a new replica has to catch up with, including the existing data.
+    fn size(&self, copy: usize) -> f64 {
+        let copy = &self.transfer.copies[copy];
+        (self.firing.plan.data_per_replica(&copy.partition.topic) + copy.size) as f64
+    }
+
+    fn inflow(&self, copy: usize) -> f64 {
+        self.capacity.inflows.get(&self.transfer.copies[copy].partition).copied().unwrap_or(0.0)
+    }
+
+    /// Adds what the reassignments take that would run at the same time. Each is taken to end with the last of them.
+    fn share(&mut self, shares: &[Share<'_>]) {
+        let Firing { plan, fault, .. } = self.firing;
+        let overlaps = |other: &FaultRecord| {
+            other != fault && !existing::follows(plan, other, fault) && !existing::follows(plan, fault, other)
+        };
+        for (limit, (bytes, inflow)) in
+            shares.iter().filter(|(other, _)| overlaps(other)).flat_map(|(_, all)| all)
+        {
+            if let Some(usage) = self.capacity.limits.get_mut(limit) {
+                usage.of_others += bytes;
+                usage.load += inflow;
+            }
+        }
+    }
+
     /// The limits whose load is at least their rate, the most overloaded first.
     fn overloaded(&self) -> Vec<(Limit, &Usage)> {
         let all = self.capacity.limits.iter().filter(|(_, usage)| usage.load >= usage.rate);
@@ -158,13 +233,12 @@ impl Reassignment<'_> {
     /// The slowest limit decides: its backlog over the rate that the load leaves. `None` without earlier data, and at a scale.
     fn extrapolation(&self) -> Option<(Extrapolation, Option<Obstacle>)> {
         let (Firing { plan, fault, .. }, copies) = (self.firing, &self.transfer.copies);
-        let data: Vec<u64> = copies.iter().map(|copy| plan.data_per_replica(&copy.partition.topic)).collect();
+        let has_data = copies.iter().any(|copy| plan.data_per_replica(&copy.partition.topic) > 0);
         // Without a sample, the throttles are not known.
-        if data.iter().all(|bytes| *bytes == 0) || self.transfer.times.is_empty() || plan.is_scaled() {
+        if !has_data || self.transfer.times.is_empty() || plan.is_scaled() {
             return None;
         }
-        let size = |copy: usize| (data[copy] + copies[copy].size) as f64;
-        let there: f64 = (0..copies.len()).map(size).sum();
+        let there: f64 = (0..copies.len()).map(|copy| self.size(copy)).sum();
         if let Some((limit, usage)) = self.overloaded().first() {
             let never =
                 Extrapolation { duration_ns: None, moved_bytes: there as u64, limit: limit.to_string() };
@@ -172,18 +246,27 @@ impl Reassignment<'_> {
         }
         let (mut times, mut slowest) = (vec![0.0_f64; copies.len()], None);
         for (limit, usage) in &self.capacity.limits {
-            let time = usage.copies.iter().map(|copy| size(*copy)).sum::<f64>() / (usage.rate - usage.load);
+            let bytes = usage.copies.iter().map(|copy| self.size(*copy)).sum::<f64>() + usage.of_others;
+            let time = bytes / (usage.rate - usage.load);
             usage.copies.iter().for_each(|copy| times[*copy] = time.max(times[*copy]));
             slowest = slowest.filter(|(most, _)| *most >= time).or(Some((time, limit)));
         }
         let (seconds, limit) = slowest?;
-        let inflow = |copy: usize| self.capacity.inflows.get(&copies[copy].partition).copied().unwrap_or(0.0);
-        let meanwhile: f64 = times.iter().enumerate().map(|(copy, time)| inflow(copy) * time).sum();
+        let shared = if self.capacity.limits[limit].of_others > 0.0 {
+            ", which other reassignments share"
+        } else {
+            ""
+        };
+        let meanwhile: f64 = times.iter().enumerate().map(|(copy, time)| self.inflow(copy) * time).sum();
         let before = self.transfer.planned?.since(fault.began?);
         let duration = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_add(before);
         let moved_bytes = (there + meanwhile) as u64;
         Some((
-            Extrapolation { duration_ns: Some(nanos(duration)), moved_bytes, limit: limit.to_string() },
+            Extrapolation {
+                duration_ns: Some(nanos(duration)),
+                moved_bytes,
+                limit: format!("{limit}{shared}"),
+            },
             None,
         ))
     }

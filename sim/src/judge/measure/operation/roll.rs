@@ -5,14 +5,20 @@ use tribunal_engine::time::Instant;
 use tribunal_results::artifact::{ObstacleKind, Operation, OperationEnd};
 use tribunal_results::format;
 
-use super::{Firing, obstacle};
+use super::{Firing, existing, obstacle};
 use crate::evidence::operation::{Awaited, UnfinishedRoll};
 
 pub(super) fn complete(firing: Firing<'_>, operation: Operation) -> Operation {
     let Firing { plan, run, fault, name } = firing;
     let nodes = fault.targets.len() as u64;
     let Some(UnfinishedRoll { restarted, wait }) = run.view.hits.rolls.get(&fault.label()) else {
-        return Operation { steps: nodes, ..operation };
+        let obstacle = existing::refilling(firing).map(|id| {
+            let text = format!(
+                "it is unknown how long {name} takes: it waits for broker {id} to copy its existing data again, which is not simulated"
+            );
+            obstacle(ObstacleKind::Undecided, text, "")
+        });
+        return Operation { steps: nodes, obstacle, ..operation };
     };
     let (config, end) = (&plan.cluster.config, run.load().0.after(plan.run.duration));
     let done = format!("{restarted} of {}", format::plural(nodes, "node"));
