@@ -31,7 +31,7 @@ pub struct Throttles {
     pub(crate) changes: u64,
     /// The reassignments under way that have set a throttle, and where they have.
     pub(crate) users: usize,
-    pub(crate) set_on: (BTreeMap<TopicName, [Vec<String>; 2]>, BTreeSet<NodeId>),
+    pub(crate) set_on: (BTreeMap<TopicName, [BTreeSet<String>; 2]>, BTreeSet<NodeId>),
 }
 
 impl Throttles {

@@ -97,6 +97,8 @@ pub struct Cluster {
     pub(super) drained: BTreeSet<NodeId>,
     /// The replication throttles that the controller has accepted.
     pub(super) throttles: Rc<RefCell<Throttles>>,
+    /// Reassignments change them in turn, so that an older list of replicas cannot replace a newer one.
+    pub(super) throttling: Rc<tokio::sync::Mutex<()>>,
     /// Clients whose process has ended and whose hosts still count as up.
     ended: Rc<RefCell<Vec<String>>>,
     /// The plan with the weakest settings so far, once a fault has changed some.
@@ -167,6 +169,7 @@ impl Cluster {
                 .collect(),
             drained: BTreeSet::new(),
             throttles: Rc::new(RefCell::new(Throttles::of(plan))),
+            throttling: Rc::default(),
             ended: Rc::default(),
             weakened: None,
             sampler: Rc::new(Sampler::new(plan.run.duration)),

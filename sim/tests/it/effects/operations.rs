@@ -296,11 +296,15 @@ fn existing_data_has_no_check_mark_if_every_replica_loses_its_files() {
 #[test]
 fn a_rolling_restart_that_waits_for_existing_data_has_no_duration() {
     with_data(
-        60,
-        "fault.wipe = { at = '1s', action = 'replace-disk', target = 'broker 3', for = '1s' }
-        fault.op = { at = '3s', action = 'rolling-restart' }",
+        20,
+        &format!(
+            "cluster.config = {{ {SHORT_SESSIONS} }}
+            topic.archive = {{ replicas = [[1, 4]], data = '500GB' }}
+            fault.wipe = {{ at = '1s', action = 'replace-disk', target = 'broker 4', for = '3s' }}
+            fault.op = {{ at = '6s', action = 'rolling-restart', target = 'broker 3' }}"
+        ),
     )
-    .says(Word::Undecided, &["waits for broker 3 to copy its existing data again"]);
+    .says(Word::Undecided, &["waits for broker 4 to copy its existing data again"]);
 }
 
 #[test]

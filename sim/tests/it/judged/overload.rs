@@ -40,7 +40,8 @@ fn a_run_waits_for_records_with_acks_0_that_have_heaped_up_in_a_connection() {
 #[test]
 fn a_variant_whose_losses_are_not_known_is_not_recommended() {
     let headline = headline(&overloaded(&[], r#"matrix.acks = ["0", "all"]"#, &over_quota("${acks}"), "3s"));
-    assert_eq!(headline.word, Word::Unavailable);
+    assert_eq!(headline.word, Word::TooSlow);
+    assert_says(&headline.cause, "Its quota is producer_byte_rate=18000");
     assert_says(&headline.also, "with acks=0 it is unknown whether acknowledged records were lost");
 }
 

@@ -64,7 +64,7 @@ pub(super) fn add(
         behind = behind.max(own.behind.clone());
         impact.faults.entry(fault.to_owned()).or_default().client(kind, name).add(&own);
     }
-    whole.behind = whole.behind.or(behind).or_else(|| super::steady::behind(site, &facts));
+    whole.behind = whole.behind.or(behind).or_else(|| super::steady::behind(site, (kind, name), &facts));
     impact.outside_faults.client(kind, name).add(&outside);
     impact.whole.client(kind, name).add(&whole);
     let timed = |(harm, when, count)| match when {

@@ -131,16 +131,18 @@ impl<'a> Writers<'a> {
             work.iter().filter(|one| one.due < measured.load.end && in_time < one.until).count() as u64;
         // With acks=0 they queue up where no latency shows them.
         let records = if table.config.acks == Acks::None { counts.late } else { late };
-        let why = table.exceeded_quota().map(|quota| {
-            let quota = Cause::setting("producer_byte_rate", quota);
-            Explanation { text: format!("Its quota is {quota}."), causes: vec![quota] }
-        });
         (is_slow && !table.is_unlimited() && heaped_up(records, work.len() as u64)).then_some(Behind {
             records,
             at_the_end: false,
-            why,
+            why: quota(table),
         })
     }
+}
+
+/// Its quota, if that is why it falls behind.
+pub(super) fn quota(table: &ProducerPlan) -> Option<Explanation> {
+    let quota = Cause::setting("producer_byte_rate", table.exceeded_quota()?);
+    Some(Explanation { text: format!("Its quota is {quota}."), causes: vec![quota] })
 }
 
 /// `None` if the send died with its process.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tribunal_engine::time::Instant;
 use tribunal_results::Explanation;
-use tribunal_results::artifact::{Behind, Impact};
+use tribunal_results::artifact::{Behind, ClientKind, Impact};
 use tribunal_results::resources::{Resource, percent};
 use tribunal_scenario::plan::{Pace, ProducerPlan};
 
@@ -28,12 +28,13 @@ fn margin(time: Span, usual: Duration) -> Duration {
 }
 
 /// Whether a client's backlog grew.
-pub(super) fn behind(site: Site<'_>, facts: &Facts) -> Option<Behind> {
+pub(super) fn behind(site: Site<'_>, (kind, name): (ClientKind, &str), facts: &Facts) -> Option<Behind> {
     let records = match measured(site) {
         Some(time) => growth(&facts.work, time, margin(time, facts.usual)),
         None => steep_growth(&facts.work, before_faults(site)?, facts.usual),
     };
-    Some(Behind { records: records?, at_the_end: false, why: None })
+    let table = site.plan.producers.iter().find(|table| kind == ClientKind::Producer && table.name == name);
+    Some(Behind { records: records?, at_the_end: false, why: table.and_then(super::producer::quota) })
 }
 
 /// The load from the last change of a rate until the first fault; `None` if a rate is unlimited, or falls and may leave a backlog.

@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use tokio::sync::Mutex;
 use tribunal_engine::client::{Admin, Outcome};
 use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::id::{NodeId, TopicPartition};
@@ -87,6 +88,7 @@ struct Task {
     brokers: Brokers,
     throttle: Option<u64>,
     throttles: Rc<RefCell<Throttles>>,
+    throttling: Rc<Mutex<()>>,
     state: Rc<RefCell<State>>,
 }
 
@@ -118,6 +120,7 @@ pub(in crate::run) fn reassign(
         brokers,
         throttle,
         throttles: Rc::clone(&cluster.throttles),
+        throttling: Rc::clone(&cluster.throttling),
         state: Rc::clone(&state),
     };
     let progress = run(cluster, async move |platform: SimPlatform| {
@@ -158,11 +161,13 @@ impl Task {
                     &after[..],
                 ))
             });
+            let _turn = self.throttling.lock().await;
             let changes = throttle::set(moves, rate, &mut self.throttles.borrow_mut());
             alter(admin, platform, &changes, &self.throttles).await;
         }
         self.execute(admin, platform, &assignment).await;
         if self.throttle.is_some() {
+            let _turn = self.throttling.lock().await;
             let changes = throttle::clear(&mut self.throttles.borrow_mut());
             alter(admin, platform, &changes, &self.throttles).await;
         }

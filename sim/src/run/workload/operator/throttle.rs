@@ -31,7 +31,11 @@ pub(super) fn set<'a>(
         let lists = THROTTLED_REPLICAS.into_iter().zip(&lists[topic]);
         (
             Altered::Topic(topic.clone()),
-            lists.map(|(name, list)| (name.to_owned(), Some(list.join(",")))).collect(),
+            lists
+                .map(|(name, list)| {
+                    (name.to_owned(), Some(Vec::from_iter(list.iter().map(String::as_str)).join(",")))
+                })
+                .collect(),
         )
     });
     let rates = THROTTLED_RATES.map(|name| (name.to_owned(), Some(rate.to_string())));
