@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 from cluster import TRIBUNAL, Cluster
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import (
     AclBinding,
     AclOperation,
@@ -182,8 +182,16 @@ class Copied(unittest.TestCase):
             changed = {key: classes.get(value, value) for key, value in settings.items() if value != "range"}
             self.assertLessEqual(changed.items(), groups[name].get("config", {}).items())
 
+    def first_state(self):
+        """None until every broker knows the new topics."""
+        try:
+            return self.state()
+        except KafkaException:
+            return None
+
     def test_a_cluster_is_copied(self):
-        real, before = self.cluster.topics(), self.state()
+        before = wait_for("the leaders of the new topics", self.first_state)
+        real = self.cluster.topics()
         self.assert_same_cluster(self.new("quiet", "viewer", "1s"), real)
         self.assertEqual(self.state(), before)
         self.assertNotIn(("__consumer_offsets", 0), before[0])
