@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Builds target/tuned/tribunal, which gives the same results as the release build and runs campaigns faster.
 #
-# It builds twice: an instrumented binary that records which code a few scenarios execute, then one optimized with that profile
-# (profile-guided optimization). Needs `rustup component add llvm-tools`, and takes ten minutes on two cores.
+# It builds twice: an instrumented binary that records which code training/run.sh executes, then one optimized with that profile
+# (profile-guided optimization). Needs `rustup component add llvm-tools`, or an llvm-profdata of rustc's LLVM version on the PATH.
 # RUSTFLAGS is not used.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -13,20 +13,27 @@ if [ $# != 0 ]; then
     exit 2
 fi
 
-# Scenarios with their seeds: records, restarts, groups, transactions, compaction. None of them is measured in bench/figures.md.
-scenarios="acks:1..8 rolling-restart:1..3 coordinator-crash:1 exactly-once:1 compaction:1"
-
 host=$(rustc --print host-tuple)
-merge="$(rustc --print sysroot)/lib/rustlib/$host/bin/llvm-profdata"
-if [ ! -x "$merge" ]; then
-    echo "$merge is missing: install it with 'rustup component add llvm-tools'" >&2
-    exit 2
-fi
+llvm=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
+
+# Another major version may not read the counts, and that would show only after the first build.
+find_profdata() {
+    local candidate
+    for candidate in "$(rustc --print sysroot)/lib/rustlib/$host/bin/llvm-profdata" "llvm-profdata-$llvm" llvm-profdata; do
+        if [[ $("$candidate" merge --version 2>/dev/null) == *"LLVM version $llvm."* ]]; then
+            echo "$candidate"
+            return
+        fi
+    done
+    echo "there is no llvm-profdata of LLVM $llvm: run 'rustup component add llvm-tools', or put one on the PATH" >&2
+    return 2
+}
+profdata=$(find_profdata)
 
 out=$PWD/target/tuned
 counts=$out/counts.profdata
 
-# Its folder, and a flag for every crate. With a target, build scripts and macros do not get it.
+# build DIRECTORY FLAG: every crate gets the flag. With a target, build scripts and macros do not.
 build() {
     CARGO_ENCODED_RUSTFLAGS=$2 cargo build --release --locked --package tribunal --bin tribunal \
         --target "$host" --target-dir "$out/$1"
@@ -34,13 +41,11 @@ build() {
 
 build counting "-Cprofile-generate=$out/raw"
 counting=$out/counting/$host/release/tribunal
-if [ "$counting" -nt "$counts" ]; then
+if [ ! -e "$counts" ] || [ -n "$(find "$counting" bench/training -newer "$counts")" ]; then
     rm -rf "$out/raw"
-    for scenario in $scenarios; do
-        # One thread: several would lose counts. Exit code 1 says that an expectation needs more seeds.
-        "$counting" run "${scenario%:*}" --seeds "${scenario#*:}" --jobs 1 --no-advice --no-report >/dev/null || [ $? = 1 ]
-    done
-    "$merge" merge --output "$counts" "$out/raw"
+    LLVM_PROFILE_FILE=$out/raw/%m.profraw bench/training/run.sh "$counting"
+    "$profdata" merge --output "$counts.new" "$out/raw"
+    mv "$counts.new" "$counts"
 fi
 
 # No fat LTO: it would build twenty minutes longer, and with the counts it gains nothing.

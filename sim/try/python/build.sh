@@ -1,7 +1,17 @@
 #!/usr/bin/env bash
-# build.sh TRIBUNAL DIR builds a wheel for this platform that contains the command TRIBUNAL, and puts it into DIR.
+# build.sh [TRIBUNAL] DIR builds a wheel for this platform, and puts it into DIR. The wheel contains the command TRIBUNAL, or else the
+# tuned build, which bench/tuned.sh makes first.
 set -euo pipefail
-tribunal=${1:?expected the tribunal binary} out=${2:?expected a directory for the wheel}
+if [[ $# != [12] || $1 == -* || -f ${!#} ]]; then
+    echo "usage: build.sh [TRIBUNAL] DIR" >&2
+    exit 2
+fi
+tribunal=$1 out=${!#}
+if [ $# = 1 ]; then
+    root=$(dirname "$0")/../../..
+    "$root/bench/tuned.sh"
+    tribunal=$root/target/tuned/tribunal
+fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cp -R "$(dirname "$0")"/{pyproject.toml,tribunal} "$work"
