@@ -1,23 +1,23 @@
 #!/usr/bin/env python3
-"""Measures everything in bench/figures.md and rewrites that file. That takes 80 minutes, in which the machine should do nothing else.
-With the names of parts it measures only those, and the others stay as they are.
+"""Measures the figures of docs/figures.md and writes them there. The machine should do nothing else meanwhile.
 
-Needs what bench/served/run.py and bench/tuned.sh need, and pip, with which it installs noida-db into target/."""
+Without names it measures everything, which takes hours. `commands` stands for the parts that time every command. With the names
+of parts or rows it measures only those, and the others stay as they are. bench/README.md says what each part needs."""
 
 import argparse
+import fnmatch
 import os
 import platform
 import re
 import subprocess
 import sys
-import tempfile
-import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
-FIGURES = Path("bench/figures.md")
-TRIBUNAL = "target/release/tribunal"
-TUNED = "target/tuned/tribunal"
+from commands import ROOT, capture, clients, lessons, mirror, processes, production, simulator, streams
+from commands.builds import RELEASE, Builds
+from commands.model import Failed, Part, Setup
+
+FIGURES = ROOT / "docs/figures.md"
 NOIDA = "0.2.3"
 
 HEAD = """\
@@ -39,7 +39,7 @@ BENCHES = """\
 
 {machine}
 
-From `cargo bench`; [README.md](README.md#run-the-benchmarks) describes each benchmark. A baseline is the least work that the
+From `cargo bench`; [bench/README.md](../bench/README.md#run-the-benchmarks) describes each benchmark. A baseline is the least work that the
 machine must do for the same result. "Simulated s/s" is simulated seconds per second of real time.
 
 ```text
@@ -49,8 +49,12 @@ machine must do for the same result. "Simulated s/s" is simulated seconds per se
 The cluster is that of `scenarios/steady.toml`, including its history and checkers. It uses the turmoil network unless
 the row says otherwise. The turmoil column runs the same engine and load on stock `turmoil::Sim` with a tick of 1 ms. At a
 higher load both spend more of their time in the engine, so the scheduler matters less.
+"""
 
+SCALE = """\
 ## Larger clusters
+
+{machine}
 
 Each row shows the smallest and largest size of one dimension; `cargo bench --bench scale` also prints the sizes in between and
 the number of events. A figure is the median of three complete runs, from startup to the last verdict, but only the load phase
@@ -67,7 +71,7 @@ CAMPAIGNS = """\
 
 {machine}
 
-Each command uses all cores. It ran with the release build and with the [tuned build](README.md#a-faster-build), and both
+Each command uses all cores. It ran with the release build and with the [tuned build](../bench/README.md#a-faster-build), and both
 wrote identical results. The figures are for the direct network (`--network direct`).
 
 | Command | What it runs | Seconds | Seconds, tuned | Ratio | Peak memory MiB |
@@ -80,7 +84,7 @@ SERVED = """\
 
 {machine}
 
-Three nodes of `tribunal serve` and three of Apache Kafka 4.4.0 get the same loads, in real time ([method](#method)). Unless a row
+Three nodes of `tribunal serve` and three of Apache Kafka 4.4.0 get the same loads, in real time ([method](../bench/README.md#compare-a-served-cluster-with-apache-kafka)). Unless a row
 says otherwise, the client is librdkafka and writes as fast as possible, with `acks=all`, to one partition with three replicas.
 
 Each cell reads **Tribunal / Kafka = ratio**. Parentheses give the lowest and highest ratio of three pairs of clusters; the other
@@ -113,47 +117,7 @@ Kafka reads faster where the ratio for "read/s" is below 1. It also does better 
   long.
 - **Offset lookup by timestamp.** Tribunal decompresses the whole batch.
 - **The first read after a restart.** Tribunal scans a segment for corruption the first time it is read
-  ([corrupt records](../docs/operate.md#corrupt-records)).
-
-### Method
-
-```text
-cargo build --release
-bench/served/run.py target/release/tribunal
-```
-
-This takes about 45 minutes on two cores and needs Java, Maven, a C compiler and the librdkafka headers. The nodes and the client
-share one machine. `--all` measures every combination of record size, partitions, replicas, `acks` and fsync, and `--only TEXT`
-the loads with that text in their name. `--clusters N` measures every row on N clusters of each broker. `--noida BINARY` compares
-one node with noida-db. `--tls` measures two loads with TLS to clients and between brokers.
-
-**Repetition.** A cluster's figure is the median of three rounds. Two clusters of the same broker can differ far more than the
-rounds on one cluster. The rows with a range are therefore medians of three clusters of each broker, started alternately. Those
-loads run first.
-
-**Warm-up.** JIT compilation makes Kafka about twice as fast, and its transactions five times, but needs many more requests than a
-round has. Each three-node cluster first gets rounds of small and large requests until compilation takes less than a tenth of its
-CPU time: some minutes for Kafka, one round for Tribunal. Transactions, fsync and deletions run other code, and the Java client
-has its own JVM, so each group of loads is then warmed up in the same way. Only later rounds count.
-
-**Memory.** A virtual machine that returns free memory to its host must get it back for the page cache, which can halve throughput
-after a pause of a few seconds. Before the baseline and before each cluster, `bench/served/memory.py` therefore touches 10 GiB (at
-most half of the free memory) in a way that keeps it from being returned.
-
-### What limits the figures
-
-- **The client.** In the throughput rows, librdkafka gets 1 000 records for one partition per call. With 100-byte records it still
-  uses more CPU time than Tribunal's three nodes together. When it reads them, two of its threads contend for locks: pinned to one
-  core with `taskset`, it reads from Tribunal 1.5 to 4 times as fast as on two. The "prepared" rows avoid both limits.
-- **The kernel.** With 1 KB records and three replicas, `perf` shows at least three quarters of Tribunal's CPU time in the kernel,
-  which copies each record into three files and through the sockets between them. That figure depends more on the machine than on
-  Tribunal.
-- **Congestion control.** On loopback, Tribunal and the baseline use Reno; Kafka and the clients use the system default. Where
-  that is BBR, as on these machines, Reno gives Tribunal 12 to 15 % more write throughput with 1 KB records (AMD EPYC, medians of
-  13 rounds). There is no such gain between machines.
-- **Writeback.** The slowest writes "past a full segment" wait in the kernel: while ext4 writes back gigabytes, an append to the
-  same file can take a second. Like Kafka, Tribunal leaves writeback to the operating system. An fsync every 8 MiB would shorten
-  these waits, but costs more than a quarter of the throughput.
+  ([corrupt records](operate.md#corrupt-records)).
 
 ## One served node beside noida-db {noida_version}
 
@@ -168,8 +132,44 @@ GENERATORS = """\
 
 {machine}
 
-Records per processor-second of the client, from `bench/served/generators.py` ([method](README.md#compare-load-generators)). The figure
+Records per processor-second of the client, from `bench/served/generators.py` ([method](../bench/README.md#compare-load-generators)). The figure
 of `tribunal bench` includes its timing, final read and verification. Parentheses give the lowest and highest ratio of three rounds.
+
+{table}
+"""
+
+TLS = """\
+## TLS
+
+{machine}
+
+Three nodes have TLS to librdkafka and between them (`bench/served/run.py --tls --clusters 1`). Each record is written with `acks=all`
+and three replicas, and read once. The figures are medians of three rounds, after the JVMs are warm.
+
+Each cell reads **Tribunal / Kafka = ratio**.
+
+{table}
+"""
+
+PGBENCH = """\
+## Capture beside pgbench
+
+{machine}
+
+PostgreSQL, `pgbench`, one served broker and `tribunal connect` share the cores (`bench/connect/run.sh`). Each of pgbench's transactions
+has four changes. It runs for 30 s while the worker captures, and for 30 s before the worker starts.
+
+{table}
+"""
+
+CALIBRATION = """\
+## The simulation beside Apache Kafka
+
+{machine}
+
+Three nodes of Kafka 4.4 and `tribunal bench` share the cores ([method](../bench/README.md#compare-the-simulation-with-apache-kafka)).
+The figures are medians of three rounds. None of these loads was fitted, and the error is that after
+[calibration](rehearse.md#calibrate-the-simulation).
 
 {table}
 """
@@ -224,19 +224,16 @@ def bench(*names):
 
 def timed(binary, arguments):
     """Seconds, peak memory in MiB, and the results."""
-    with tempfile.TemporaryDirectory() as folder:
-        began = time.monotonic()
-        command = [binary, *arguments.split(), "--no-advice", "--out", folder]
-        _, status, used = os.wait4(subprocess.Popen(command, stdout=subprocess.DEVNULL).pid, 0)
-        if status != 0:
-            raise subprocess.CalledProcessError(os.waitstatus_to_exitcode(status), command)
-        return time.monotonic() - began, used.ru_maxrss // 1024, Path(folder, "run.json").read_bytes()
+    words = [ROOT / word if word.endswith(".toml") else word for word in arguments.split()]
+    with processes.directory() as folder:
+        cost, _ = processes.timed([binary, *words, "--network", "direct", "--no-advice", "--out", "out"], folder)
+        return cost.clock, round(cost.mebibytes), (folder / "out/run.json").read_bytes()
 
 
-def campaign(arguments, what):
-    (seconds, memory, results), (tuned, _, tuned_results) = (timed(binary, f"{arguments} --network direct") for binary in [TRIBUNAL, TUNED])
+def campaign(binaries, arguments, what):
+    (seconds, memory, results), (tuned, _, tuned_results) = (timed(binary, arguments) for binary in binaries)
     if results != tuned_results:
-        sys.exit(f"{TRIBUNAL} and {TUNED} write different results for `{arguments}`")
+        sys.exit(f"the release build and the tuned build write different results for `{arguments}`")
     return f"| `tribunal {arguments} --no-advice` | {what} | {seconds:.0f} | {tuned:.0f} | {tuned / seconds:.2f} | {memory} |"
 
 
@@ -281,43 +278,93 @@ def by_load(comparison):
     tables = []
     for title, columns in COMPARISONS.items():
         rows = [[load, *(row.get(column, "") for column in columns)] for load, row in loads.items() if columns[0] in row]
-        tables.append(f"{markdown([[title, *columns]])}\n|---|{'--:|' * len(columns)}\n{markdown(rows)}")
+        if rows:
+            tables.append(f"{markdown([[title, *columns]])}\n|---|{'--:|' * len(columns)}\n{markdown(rows)}")
     return "\n\n".join(tables).replace("| all of these |", "| all loads with a range |")
 
 
-def benches():
-    summary, scale = table(bench("append", "cluster_steady", "networks", "summary"), "benchmark"), table(bench("scale"), "dimension")
-    return BENCHES.format(machine=machine(), summary=summary, scale=dimensions(scale))
+def benches(_builds):
+    return BENCHES.format(machine=machine(), summary=table(bench("append", "cluster_steady", "networks", "summary"), "benchmark"))
 
 
-def campaigns():
-    output("cargo", "build", "--release", "--package", "tribunal")
+def scale(_builds):
+    return SCALE.format(machine=machine(), scale=dimensions(table(bench("scale"), "dimension")))
+
+
+def campaigns(builds):
     output("bench/tuned.sh")
-    return CAMPAIGNS.format(machine=machine(), runs="\n".join(campaign(*run) for run in RUNS.items()))
+    binaries = [builds.tribunal, ROOT / "target/tuned/tribunal"]
+    return CAMPAIGNS.format(machine=machine(), runs="\n".join(campaign(binaries, *run) for run in RUNS.items()))
 
 
-def served():
-    peer, command = noida(), ["bench/served/run.py", TRIBUNAL]
-    output("cargo", "build", "--release", "--package", "tribunal")
+def served(builds):
+    peer, command = noida(), ["bench/served/run.py", builds.tribunal]
     kafka, alone = by_load(output(*command)), by_load(output(*command, "--noida", peer))
     return SERVED.format(machine=machine(), kafka=kafka, noida=alone, noida_version=NOIDA)
 
 
-def generators():
-    output("cargo", "build", "--release", "--package", "tribunal")
-    return GENERATORS.format(machine=machine(), table=output("bench/served/generators.py", TRIBUNAL))
+def tls(builds):
+    return TLS.format(machine=machine(), table=by_load(output("bench/served/run.py", builds.tribunal, "--tls", "--clusters", "1")))
 
 
-# In the order of the page: the text of each part, and what measures it.
-PARTS = {"benches": (BENCHES, benches), "campaigns": (CAMPAIGNS, campaigns), "served": (SERVED, served), "generators": (GENERATORS, generators)}
+def generators(builds):
+    return GENERATORS.format(machine=machine(), table=output("bench/served/generators.py", builds.tribunal))
 
 
-def written(page):
-    """The parts of the page, by name."""
-    starts = [page.find(text.splitlines()[0]) for text, _ in PARTS.values()]
-    if -1 in starts:
-        sys.exit(f"{FIGURES} lacks the heading of a part; measure all parts")
-    return {name: page[start:end].rstrip() + "\n" for name, start, end in zip(PARTS, starts, starts[1:] + [None])}
+def pgbench(_builds):
+    return PGBENCH.format(machine=machine(), table=output("bench/connect/run.sh"))
+
+
+def calibration(builds):
+    return CALIBRATION.format(machine=machine(), table=output("bench/served/beside.py", builds.tribunal))
+
+
+# In the order of the page. A part is a table whose rows can be measured one by one, or else a text and what fills it in.
+PARTS = {
+    "simulator": simulator.PART,
+    "production": production.PART,
+    "lessons": lessons.PART,
+    "benches": (BENCHES, benches),
+    "scale": (SCALE, scale),
+    "campaigns": (CAMPAIGNS, campaigns),
+    "clients": clients.PART,
+    "served": (SERVED, served),
+    "tls": (TLS, tls),
+    "generators": (GENERATORS, generators),
+    "streams": streams.PART,
+    "capture": capture.PART,
+    "pgbench": (PGBENCH, pgbench),
+    "mirror": mirror.PART,
+    "calibration": (CALIBRATION, calibration),
+}
+COMMANDS = {name: part for name, part in PARTS.items() if isinstance(part, Part)}
+# The last section of the page, which no part measures.
+OTHERS = "## Other measurements"
+
+
+def written():
+    """The parts that the page has, by name."""
+    headings = {f"## {part.heading}" if name in COMMANDS else part[0].splitlines()[0]: name for name, part in PARTS.items()}
+    headings[OTHERS] = OTHERS
+    _head, *pieces = re.split(f"^({'|'.join(map(re.escape, headings))})$", FIGURES.read_text(), flags=re.MULTILINE)
+    return {headings[heading]: f"{heading}{text.rstrip()}\n" for heading, text in zip(pieces[::2], pieces[1::2])}
+
+
+def write(name, text):
+    parts = written() | {name: text}
+    ordered = [parts[name] for name in [*PARTS, OTHERS] if name in parts]
+    # The measurements are saved first, in case `head` misses a row.
+    FIGURES.write_text("\n".join(ordered))
+    FIGURES.write_text("\n".join([head(parts), *ordered]))
+
+
+def write_row(name, row, line):
+    """The other rows stay, unless they were measured on another machine or have other columns."""
+    part, old = COMMANDS[name], written().get(name, "")
+    is_comparable = machine() in old and part.columns in old
+    lines = {found[1]: found[0] for found in re.finditer(r"^\| `(.*?)` \|.*", old, re.MULTILINE) if is_comparable} | {row: line}
+    rows = "\n".join(lines[row] for row in part.rows if row in lines)
+    write(name, f"## {part.heading}\n\n{machine()}\n\n{part.text}\n\n{part.columns}\n{rows}\n")
 
 
 def cells(part, start):
@@ -330,13 +377,13 @@ def cells(part, start):
 def head(parts):
     """The top of the page. Its five figures are read from the parts, whether those were just measured or kept."""
     _, _, speed, ratio = cells(parts["benches"], "cluster at 40 records/s")
-    partitions, wide = (cell.split(" → ")[1] for cell in cells(parts["benches"], "partitions")[:2])
+    partitions, wide = (cell.split(" → ")[1] for cell in cells(parts["scale"], "partitions")[:2])
     runs, seconds, *_ = cells(parts["campaigns"], "`tribunal run leader-crash --seeds 1..200 --no-advice`")
     rate, kafka_rate, _ = re.split(" [/=<] ", cells(parts["served"], "1000 B")[0])
     p99, kafka_p99, _ = re.split(" [/=<] ", cells(parts["served"], "100 B, 2000 records/s")[1])
     five = [
         ("benches", "Simulating three brokers at 40 records/s", f"{speed} times real time, {float(ratio):.0f} times stock turmoil"),
-        ("benches", f"Simulating {partitions} partitions at 40 records/s", f"{wide} times real time"),
+        ("scale", f"Simulating {partitions} partitions at 40 records/s", f"{wide} times real time"),
         ("campaigns", f"`leader-crash`: {runs}", f"{seconds} s"),
         ("served", "Served writes: 1 KB records, three replicas, `acks=all`", f"{rate} records/s (Apache Kafka: {kafka_rate})"),
         ("served", "Served produce latency at 2 000 records/s, p99", f"{p99} ms (Apache Kafka: {kafka_p99} ms)"),
@@ -345,23 +392,81 @@ def head(parts):
     return HEAD.format(five="\n".join(f"| {what} | {result} | {hardware[name]} |" for name, what, result in five))
 
 
+def chosen_rows(names):
+    """By the name of a chosen part: its chosen rows."""
+    chosen = {name: [] for name in PARTS if name in names and name not in COMMANDS}
+    for name, part in COMMANDS.items():
+        is_whole = name in names or "commands" in names
+        if rows := [row for row in part.rows if is_whole or any(fnmatch.fnmatchcase(row, pattern) for pattern in names)]:
+            chosen[name] = rows
+    return {name: chosen[name] for name in PARTS if name in chosen}
+
+
+def measure_rows(name, rows, setup, writes):
+    """Gives the rows that failed. They stay on the page as they were."""
+    part, failed = COMMANDS[name], []
+    print(f"\n{part.columns}", flush=True)
+    for row in rows:
+        try:
+            line = markdown([[f"`{row}`", *part.rows[row](setup)]])
+        except (Failed, OSError, subprocess.SubprocessError) as error:
+            print(f"cannot measure {row}: {error}", file=sys.stderr)
+            failed.append(row)
+            continue
+        print(line, flush=True)
+        if writes:
+            write_row(name, row, line)
+    return failed
+
+
+def arguments():
+    def existing(text):
+        if not Path(text).exists():
+            raise argparse.ArgumentTypeError(f"{text} does not exist")
+        return Path(text).resolve()
+
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="a part, a row, or a pattern of rows such as 'run-*'")
+    parser.add_argument("--list", action="store_true", help="print the parts and their rows")
+    trying = parser.add_argument_group("options for the parts of `commands`", "With any of these, the page is not written.")
+    trying.add_argument("--print", action="store_true", help="only print the rows")
+    trying.add_argument("--size", type=float, default=1, metavar="FACTOR", help="scale the inputs, except those of production and lessons")
+    trying.add_argument("--tribunal", type=existing, metavar="BINARY", help="measure this instead of a release build of the checkout")
+    trying.add_argument("--released", type=existing, metavar="BINARY", help=f"compare with this instead of release {RELEASE}")
+    trying.add_argument("--examples", type=existing, metavar="DIR", help="take the programs of bench/examples from here")
+    given = parser.parse_args()
+    if unknown := [name for name in given.names if not chosen_rows([name])]:
+        parser.error(f"there is no part or row {unknown[0]}; --list prints the names")
+    if not 0 < given.size <= 100:
+        parser.error("--size must be above 0 and at most 100")
+    given.chosen = chosen_rows(given.names or PARTS)
+    given.writes = not (given.print or given.size != 1 or given.tribunal or given.released or given.examples)
+    if not given.writes and (others := [name for name in given.chosen if name not in COMMANDS]):
+        parser.error(f"the part {others[0]} takes no options; name `commands`, or some of its parts or rows")
+    return given
+
+
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
-    chosen = parser.parse_args().parts
-    if unknown := [name for name in chosen if name not in PARTS]:
-        parser.error(f"there is no part {unknown[0]}; choose from {', '.join(PARTS)}")
+    given = arguments()
+    if given.list:
+        for name in given.chosen:
+            print(f"{name}: {' '.join(given.chosen[name])}" if name in COMMANDS else name)
+        return
     os.chdir(ROOT)
-    parts = written(FIGURES.read_text()) if chosen else {}
-    parts |= {name: PARTS[name][1]() for name in chosen or PARTS}
-    # The measurements are saved first, in case `head` misses a row.
-    FIGURES.write_text("\n".join(parts.values()))
-    FIGURES.write_text("\n".join([head(parts), *parts.values()]))
-    print(f"{FIGURES} is written")
+    setup, failed = Setup(Builds(given.tribunal, given.released, given.examples), given.size), []
+    for name, rows in given.chosen.items():
+        if name in COMMANDS:
+            failed += measure_rows(name, rows, setup, given.writes)
+        else:
+            write(name, PARTS[name][1](setup.builds))
+    if failed:
+        sys.exit(f"not measured: {' '.join(failed)}")
+    if given.writes:
+        print(f"{FIGURES.relative_to(ROOT)} is written")
 
 
 if __name__ == "__main__":
     try:
         main()
-    except (OSError, subprocess.SubprocessError) as error:
-        sys.exit(f"cannot measure: {error}; --help says what is needed")
+    except (Failed, OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"cannot measure: {error}; bench/README.md says what is needed")

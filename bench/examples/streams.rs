@@ -1,34 +1,28 @@
-//! Tribunal's side of `bench/streams/run.sh`: `streams SERVERS fill|stateless|windowed RECORDS NAME`.
+//! Tribunal's side of `bench/commands/streams.py`.
 //!
-//! A topology prints `warm` after half of the records and `done` after all of them, and runs until it is killed.
+//! `streams SERVERS fill RECORDS` writes the topic `input`.
+//! `streams SERVERS stateless|windowed` writes one record to `output` for each of them, and runs until it is killed.
 
-#![expect(clippy::print_stdout, reason = "the script waits for these lines")]
-
-use std::cell::Cell;
 use std::error::Error;
-use std::rc::Rc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tribunal_engine::client::{Kafka, NewTopic, ProducerRecord, block_on};
+use tribunal_engine::client::{Kafka, ProducerRecord, block_on};
 use tribunal_engine::driver::real::RealPlatform;
 use tribunal_engine::time::Timestamp;
 use tribunal_streams::{Application, Builder, TimeWindows};
 
-const KEYS: i64 = 10_000;
+const KEYS: i64 = 15_000;
 const BATCH: i64 = 10_000;
-/// Timestamps advance by a millisecond with each record, so a key has six records in a window.
+/// Timestamps advance by a millisecond with each record, so a key has four records in a window.
 const WINDOW: Duration = Duration::from_secs(60);
 
 async fn fill(kafka: &Kafka<RealPlatform>, records: i64) -> Result<(), Box<dyn Error>> {
-    for topic in ["input", "output"] {
-        kafka.admin().create_topic(NewTopic::new(topic, 3, 1)).await.into_result()?;
-    }
     let producer = kafka.producer(&[])?;
     for first in (0..records).step_by(usize::try_from(BATCH)?) {
         let sends = (first..records.min(first + BATCH)).map(|number| {
             let record =
-                ProducerRecord::new("input", format!("{number:x<100}")).key(format!("key-{}", number % KEYS));
+                ProducerRecord::new("input", format!("{number:x<160}")).key(format!("key-{}", number % KEYS));
             producer.send(ProducerRecord { timestamp: Some(Timestamp(number)), ..record })
         });
         join_all(sends).await.into_iter().try_for_each(|sent| sent.into_result().map(drop))?;
@@ -36,15 +30,8 @@ async fn fill(kafka: &Kafka<RealPlatform>, records: i64) -> Result<(), Box<dyn E
     Ok(())
 }
 
-fn topology(builder: &Builder, is_windowed: bool, records: i64, seen: Rc<Cell<i64>>) {
-    let input = builder.stream::<String, String>("input").inspect(move |_, _| {
-        seen.set(seen.get() + 1);
-        match seen.get() {
-            count if count == records / 2 => println!("warm"),
-            count if count == records => println!("done"),
-            _ => {}
-        }
-    });
+fn topology(builder: &Builder, is_windowed: bool) {
+    let input = builder.stream::<String, String>("input");
     if is_windowed {
         input
             .group_by_key()
@@ -59,15 +46,13 @@ fn topology(builder: &Builder, is_windowed: bool, records: i64, seen: Rc<Cell<i6
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [servers, work, records, name] = arguments.as_slice() else {
-        return Err("expected SERVERS fill|stateless|windowed RECORDS NAME".into());
-    };
-    let (kafka, records) = (Kafka::connect(servers)?, records.parse()?);
-    if work == "fill" {
-        return block_on(fill(&kafka, records));
+    match arguments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
+        [servers, "fill", records] => block_on(fill(&Kafka::connect(servers)?, records.parse()?)),
+        [servers, kind @ ("stateless" | "windowed")] => {
+            let (kafka, is_windowed) = (Kafka::connect(servers)?, *kind == "windowed");
+            let application = Application::new("bench", move |builder| topology(builder, is_windowed));
+            Ok(block_on(application.run(&kafka))?)
+        }
+        _ => Err("expected SERVERS fill RECORDS, or SERVERS stateless|windowed".into()),
     }
-    let (is_windowed, seen) = (work == "windowed", Rc::default());
-    let application =
-        Application::new(name, move |builder| topology(builder, is_windowed, records, Rc::clone(&seen)));
-    Ok(block_on(application.run(&kafka))?)
 }

@@ -8,7 +8,6 @@ import argparse
 import contextlib
 import itertools
 import json
-import re
 import subprocess
 import sys
 import tempfile
@@ -31,7 +30,6 @@ SCENARIOS = {
     "reassignment": ["duration of move"],
 }
 CLEARLY = 1.5
-MARKS = re.compile(r"(?<=<!-- beside\.py -->\n).*?(?=<!-- end -->)", re.DOTALL)
 
 type Json = dict[str, Any]
 
@@ -143,7 +141,6 @@ def measure(tribunal: Path, folder: Path, bootstrap: str) -> tuple[list[str], li
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("tribunal", type=Path, help="the binary")
-    parser.add_argument("--write", action="store_true", help="also put the table into docs/rehearse.md")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="keep the reports and the profile in this new directory")
     given = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="tribunal-bench-") as temporary:
@@ -151,11 +148,7 @@ def main() -> None:
         folder.mkdir(exist_ok=not given.keep)
         with kafka(folder) as bootstrap:
             lines, wrong = measure(given.tribunal.resolve(), folder, bootstrap)
-    table = "".join(f"{line}\n" for line in lines)
-    print(table, end="")
-    if given.write:
-        page = HERE / "../../docs/rehearse.md"
-        page.write_text(MARKS.sub(lambda _: table, page.read_text()))
+    print(*lines, sep="\n")
     if wrong:
         sys.exit("\n".join(wrong))
 

@@ -7,10 +7,13 @@
 // of which writes one record and waits for the answer. While the records are sent, a second topic of so many partitions is
 // deleted, or gets text that its brokers compress with gzip.
 //
-//     client create|delete BOOTSTRAP TOPIC
+//     client create BOOTSTRAP TOPIC [PARTITIONS REPLICAS]
+//     client delete BOOTSTRAP TOPIC
 //     client write BOOTSTRAP TOPIC BYTES RECORDS [SETTING VALUE]...
+//     client read|await BOOTSTRAP TOPIC RECORDS
 //
-// These are single steps, for whoever measures the process itself. The topic has one partition and one replica. They print nothing.
+// These are single steps, for whoever measures a process itself. By default, the topic has one partition and one replica. Only `await`
+// prints something: the number of records in the topic, as soon as there are at least RECORDS.
 #include <librdkafka/rdkafka.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -238,6 +241,32 @@ static double read_prepared(int line, const char *name, int bytes, long records)
 
 static int ascending(const void *a, const void *b) { return (*(double *)a > *(double *)b) - (*(double *)a < *(double *)b); }
 
+// 0 if the topic does not exist.
+static int partitions_of(rd_kafka_t *client, const char *name) {
+    const rd_kafka_metadata_t *known;
+    need(!rd_kafka_metadata(client, 1, NULL, &known, PATIENCE_MS), "there is no metadata");
+    int partitions = 0;
+    for (int index = 0; index < known->topic_cnt; index++)
+        if (!strcmp(known->topics[index].topic, name)) partitions = known->topics[index].partition_cnt;
+    rd_kafka_metadata_destroy(known);
+    return partitions;
+}
+
+static long await_records(rd_kafka_t *client, const char *name, long records) {
+    long most = 0;
+    for (double end = now() + PATIENCE_MS / 1e3; now() < end; usleep(20000)) {
+        int partitions = partitions_of(client, name), answers = 0;
+        long sum = 0;
+        // A new partition may have no leader yet.
+        for (int64_t low, high; answers < partitions && !rd_kafka_query_watermark_offsets(client, name, answers, &low, &high, 1000); answers++)
+            sum += high;
+        if (partitions && answers == partitions && sum >= records) return sum;
+        if (sum > most) most = sum, end = now() + PATIENCE_MS / 1e3;
+    }
+    fprintf(stderr, "%s stays at %ld of %ld records\n", name, most, records);
+    exit(1);
+}
+
 static void write_only(int count, char **given) {
     need(count >= 6 && count % 2 == 0, "client write BOOTSTRAP TOPIC BYTES RECORDS [SETTING VALUE]...");
     const char *settings[count + 1];
@@ -245,20 +274,31 @@ static void write_only(int count, char **given) {
     // With the null pointer that ends the arguments.
     memcpy(settings + 6, given + 6, (count - 5) * sizeof *settings);
     rd_kafka_t *client = start(RD_KAFKA_PRODUCER, settings);
-    int bytes = atoi(given[4]);
-    write_flood(client, rd_kafka_topic_new(client, given[3], NULL), 1, calloc(bytes, 1), bytes, atol(given[5]));
+    int bytes = atoi(given[4]), partitions = partitions_of(client, given[3]);
+    need(partitions, "the topic does not exist");
+    write_flood(client, rd_kafka_topic_new(client, given[3], NULL), partitions, calloc(bytes, 1), bytes, atol(given[5]));
 }
 
-static void create_or_delete(const char *step, const char *bootstrap, const char *name) {
+// False if the arguments are no such step.
+static int single_step(int count, char **given) {
+    const char *step = given[1], *bootstrap = given[2], *name = given[3];
     rd_kafka_t *client = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", bootstrap, "log_level", "0", NULL});
-    if (!strcmp(step, "create")) {
-        create(client, name, 1, 1, NULL, NULL);
-        wait_until_known(bootstrap, name, 1);
-    } else {
+    if (!strcmp(step, "create") && count != 5) {
+        int partitions = count == 6 ? atoi(given[4]) : 1;
+        create(client, name, partitions, count == 6 ? atoi(given[5]) : 1, NULL, NULL);
+        wait_until_known(bootstrap, name, partitions);
+    } else if (!strcmp(step, "delete") && count == 4) {
         rd_kafka_queue_t *answers = rd_kafka_queue_new(client);
         delete(client, name, answers);
         need(was_deleted(answers), "the topic cannot be deleted");
+    } else if (!strcmp(step, "read") && count == 5) {
+        read_back(bootstrap, name, partitions_of(client, name), atol(given[4]));
+    } else if (!strcmp(step, "await") && count == 5) {
+        printf("%ld\n", await_records(client, name, atol(given[4])));
+    } else {
+        return 0;
     }
+    return 1;
 }
 
 int main(int count, char **given) {
@@ -266,10 +306,7 @@ int main(int count, char **given) {
         write_only(count, given);
         return 0;
     }
-    if (count == 4 && (!strcmp(given[1], "create") || !strcmp(given[1], "delete"))) {
-        create_or_delete(given[1], given[2], given[3]);
-        return 0;
-    }
+    if (count >= 4 && count <= 6 && single_step(count, given)) return 0;
     need(count == 10 || count == 12, "client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE [deleted|gzip PARTITIONS]");
     int partitions = atoi(given[3]), bytes = atoi(given[7]), rate = atoi(given[9]);
     long records = atol(given[8]);

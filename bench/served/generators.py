@@ -66,25 +66,24 @@ def children_seconds() -> float:
     return used.ru_utime + used.ru_stime
 
 
-def tribunal(binary: str, setup: Setup, size: int, records: int) -> Cost:
-    with tempfile.TemporaryDirectory() as folder:
-        scenario = Path(folder, "flood.toml")
-        config = ", ".join(f'"{name}" = "{value}"' for name, value in setup.settings.items())
-        scenario.write_text(
-            'format = 1\nname = "One producer writes as fast as possible"\n'
-            f'run = {{ duration = "{PATIENCE_SECONDS}s", seeds = "1..1" }}\ncluster = {{ brokers = 1 }}\n'
-            "topic.flood = { partitions = 1, replication = 1 }\n"
-            f'producer.flood = {{ topic = "flood", rate = "unlimited", value-size = "{size}B", config = {{ {config} }} }}\n'
-        )
-        # The byte budget ends the load. Without a warm-up, every record is timed.
-        limits = ["--max-bytes", str(records * (size + RECORD_OVERHEAD_BYTES)), "--warm-up", "0", "--no-simulation"]
-        command = [binary, "bench", str(scenario), "--bootstrap", setup.bootstrap, *limits, "--out", f"{folder}/out", "--yes", "--json"]
-        before = children_seconds()
-        ended = subprocess.run(command, check=False, capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS)
-        seconds = children_seconds() - before
-    if ended.returncode not in EXIT_CODES or not ended.stdout:
-        sys.exit(f"cannot measure: tribunal bench exited with {ended.returncode}\n{ended.stderr}")
-    result = json.loads(ended.stdout)
+def flood(binary: str, folder: Path, bootstrap: str, settings: dict[str, str], size: int, records: int) -> list[str]:
+    """A `tribunal bench` that writes about so many records. Its scenario is saved in `folder`."""
+    scenario = folder / "flood.toml"
+    config = ", ".join(f'"{name}" = "{value}"' for name, value in settings.items())
+    scenario.write_text(
+        'format = 1\nname = "One producer writes as fast as possible"\n'
+        f'run = {{ duration = "{PATIENCE_SECONDS}s", seeds = "1..1" }}\ncluster = {{ brokers = 1 }}\n'
+        "topic.flood = { partitions = 1, replication = 1 }\n"
+        f'producer.flood = {{ topic = "flood", rate = "unlimited", value-size = "{size}B", config = {{ {config} }} }}\n'
+    )
+    # The byte budget ends the load. Without a warm-up, every record is timed.
+    limits = ["--max-bytes", str(records * (size + RECORD_OVERHEAD_BYTES)), "--warm-up", "0", "--no-simulation"]
+    return [binary, "bench", str(scenario), "--bootstrap", bootstrap, *limits, "--out", f"{folder}/out", "--yes", "--json"]
+
+
+def verified_records(printed: str) -> int:
+    """The records of a flood, all of which it must have timed and read back."""
+    result = json.loads(printed)
     [variant], [measured] = result["variants"], result["bench"]["runs"]
     acked, timed = variant["figures"]["acked"], measured["produce"]["samples"]
     if timed != acked:
@@ -93,7 +92,18 @@ def tribunal(binary: str, setup: Setup, size: int, records: int) -> Cost:
     held = {verdict["guarantee"] for verdict in variant["verdicts"] if verdict["outcome"] == "held" and verdict["checked"] >= acked - 1}
     if missing := [guarantee for guarantee in VERIFIED if guarantee not in held]:
         sys.exit(f"cannot measure: tribunal bench did not verify {', '.join(missing)} for all {acked} records")
-    return Cost(acked, seconds)
+    return int(acked)
+
+
+def tribunal(binary: str, setup: Setup, size: int, records: int) -> Cost:
+    with tempfile.TemporaryDirectory() as folder:
+        command = flood(binary, Path(folder), setup.bootstrap, setup.settings, size, records)
+        before = children_seconds()
+        ended = subprocess.run(command, check=False, capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS)
+        seconds = children_seconds() - before
+    if ended.returncode not in EXIT_CODES or not ended.stdout:
+        sys.exit(f"cannot measure: tribunal bench exited with {ended.returncode}\n{ended.stderr}")
+    return Cost(verified_records(ended.stdout), seconds)
 
 
 def librdkafka(setup: Setup, size: int, records: int) -> Cost:
@@ -105,8 +115,8 @@ def librdkafka(setup: Setup, size: int, records: int) -> Cost:
 
 
 @contextlib.contextmanager
-def perf_test(setup: Setup) -> Iterator[Generator]:
-    """All its runs share one JVM."""
+def perf_tests() -> Iterator[tuple[Callable[[list[object]], str], list[int]]]:
+    """Gives a function from the words of PerfTest.java to the last line of a tool's output, and the id of the JVM that all runs share."""
     tools = subprocess.check_output([run.HERE / "../../engine/tests/kafka/jars.sh", run.HERE / "pom.xml"], text=True).strip()
     *java, jars = run.java()
     command = ["setpriv", "--pdeathsig", "KILL", *java, f"{jars}:{tools}/*", str(run.HERE / "PerfTest.java")]
@@ -114,17 +124,31 @@ def perf_test(setup: Setup) -> Iterator[Generator]:
         process = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         stack.callback(process.kill)
 
-        def write(size: int, records: int) -> Cost:
+        def ask(words: list[object]) -> str:
             assert process.stdout
-            ids, settings = [process.pid], [f"{name}={value}" for name, value in setup.settings.items()]
+            print(*words, file=process.stdin, flush=True)
+            summary = ""
+            while line := process.stdout.readline().strip():
+                summary = line
+            return summary
+
+        yield ask, [process.pid]
+
+
+def producer_perf_test(bootstrap: str, topic: str, settings: dict[str, str], size: int, records: int) -> list[object]:
+    load = ["--record-size", size, "--num-records", records, "--throughput", -1]
+    properties = [f"{name}={value}" for name, value in settings.items()]
+    return ["producer", "--bootstrap-server", bootstrap, "--topic", topic, *load, "--command-property", *properties]
+
+
+@contextlib.contextmanager
+def perf_test(setup: Setup) -> Iterator[Generator]:
+    with perf_tests() as (ask, ids):
+
+        def write(size: int, records: int) -> Cost:
             with setup.topic() as topic:
                 before, compiled = run.processor_seconds(ids), run.compiling_seconds(ids)
-                where = ["--bootstrap-server", setup.bootstrap, "--topic", topic]
-                load = ["--record-size", size, "--num-records", records, "--throughput", -1]
-                print(*where, *load, "--command-property", *settings, file=process.stdin, flush=True)
-                summary = ""
-                while line := process.stdout.readline().strip():
-                    summary = line
+                summary = ask(producer_perf_test(setup.bootstrap, topic, setup.settings, size, records))
                 if not summary.startswith(f"{records} records sent"):
                     sys.exit(f"cannot measure: kafka-producer-perf-test did not write {records} records\n{summary}")
                 seconds, compiling = run.processor_seconds(ids) - before, run.compiling_seconds(ids) - compiled

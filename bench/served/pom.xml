@@ -9,7 +9,7 @@
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>${kafka.version}</version>
-      <!-- The other tools need Connect and its web server. kafka-producer-perf-test needs only the jars of engine/tests/kafka. -->
+      <!-- The other tools need Connect and its web server. The perf-test tools need only the jars of engine/tests/kafka. -->
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
   </dependencies>

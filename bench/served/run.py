@@ -154,7 +154,7 @@ def java() -> list[str]:
     return ["java", *as_shipped, "-XX:-UseDynamicNumberOfCompilerThreads", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
 
 
-def kafka(_node, file, _port):
+def kafka(_node: int, file: Path, _port: int) -> list[str | Path]:
     subprocess.check_output([*java(), "kafka.tools.StorageTool", "format", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", file])
     return [*java(), "kafka.Kafka", file]
 
@@ -201,7 +201,7 @@ def compiling_seconds(ids: list[int]) -> float:
     return seconds
 
 
-def peak_megabytes(ids):
+def peak_megabytes(ids: list[int]) -> float:
     return sum(int(Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) for pid in ids) / 1024
 
 
@@ -233,7 +233,7 @@ def warm_up(ask, client_ids, bootstrap, ids, cases):
     sys.exit(f'cannot measure "{cases[0]}": the JVMs still compile after {WARMING_ROUNDS_MAX} rounds; run it when the machine is idle')
 
 
-def forget_peak_memory(ids):
+def forget_peak_memory(ids: list[int]) -> None:
     for pid in ids:
         Path(f"/proc/{pid}/clear_refs").write_text("5")
 
@@ -324,7 +324,7 @@ def main():
         warming, series = [case for case in WARMING if case not in MANY], [(librdkafka, USUAL[:2])]
     series = [(client, chosen) for client, some in series if (chosen := [case for case in some if given.only in str(case)])]
     if not series:
-        parser.error(f"no load has {given.only!r} in its name; bench/figures.md has the names")
+        parser.error(f"no load has {given.only!r} in its name; docs/figures.md has the names")
     with memory.at_hand():
         least = floors([case for _, some in series for case in some], given.rounds)
 

@@ -23,7 +23,6 @@ fn pages() -> Vec<String> {
         ".ci/README.md",
         "README.md",
         "bench/README.md",
-        "bench/figures.md",
         "engine/ARCHITECTURE.md",
         "engine/DIFFERENCES.md",
         "engine/tests/README.md",

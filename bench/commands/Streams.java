@@ -1,4 +1,4 @@
-// Kafka Streams' side of run.sh: Streams SERVERS stateless|windowed RECORDS NAME STATE_DIRECTORY. It mirrors ../examples/streams.rs.
+// Kafka Streams' side of streams.py: Streams SERVERS stateless|windowed. It mirrors ../examples/streams.rs.
 
 import java.time.Duration;
 import java.util.Properties;
@@ -15,17 +15,10 @@ import org.apache.kafka.streams.state.Stores;
 
 public class Streams {
     private static final Duration WINDOW = Duration.ofSeconds(60);
-    private static long seen;
 
     public static void main(String[] arguments) {
-        long records = Long.parseLong(arguments[2]);
         StreamsBuilder builder = new StreamsBuilder();
-        KStream<String, String> input = builder.stream("input", Consumed.with(Serdes.String(), Serdes.String())).peek((key, value) -> {
-            seen++;
-            if (seen == records / 2 || seen == records) {
-                System.out.println(seen == records ? "done" : "warm");
-            }
-        });
+        KStream<String, String> input = builder.stream("input", Consumed.with(Serdes.String(), Serdes.String()));
         if (arguments[1].equals("windowed")) {
             input.groupByKey()
                 .windowedBy(TimeWindows.ofSizeWithNoGrace(WINDOW))
@@ -39,8 +32,8 @@ public class Streams {
         }
         Properties settings = new Properties();
         settings.put("bootstrap.servers", arguments[0]);
-        settings.put("application.id", arguments[3]);
-        settings.put("state.dir", arguments[4]);
+        settings.put("application.id", "bench");
+        settings.put("state.dir", "state");
         settings.put("statestore.cache.max.bytes", 0);
         new KafkaStreams(builder.build(), settings).start();
     }
