@@ -68,8 +68,8 @@ def swarm(tribunal: Path, folder: Path, size: Size) -> Cost:
 
 def shrink(tribunal: Path, folder: Path, size: Size) -> Cost:
     seconds = SECONDS * size.times
-    scenario = scenarios.write(folder, "lossy", seconds, 150)
-    cost, _ = timed([tribunal, "shrink", scenario, "--of", LOSS, "--runs", max(10, size.fixed(100)), "--out", "small.toml"], folder)
+    scenario = scenarios.write(folder, "lossy", seconds, 50)
+    cost, _ = timed([tribunal, "shrink", scenario, "--of", LOSS, "--runs", max(10, size.fixed(30)), "--out", "small.toml"], folder)
     need(f"{LOSS} does not hold" in (folder / "small.toml").read_text(), "the small scenario is about another failure")
     timed([tribunal, "run", "small.toml", "--no-advice", "--no-report"], folder, codes=(1,))
     return cost._replace(work=seconds)
