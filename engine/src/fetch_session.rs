@@ -10,6 +10,7 @@ use std::hint::cold_path;
 
 use crate::error::ErrorCode;
 use crate::id::{TopicId, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::message::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
 use crate::sorted::{SortedMap, sparingly};
 
@@ -25,7 +26,7 @@ pub(crate) struct FetchSession {
     epoch: i32,
     /// Requests have the names of topics beside their ids, for brokers before Kafka 3.1.
     has_names: bool,
-    told: SortedMap<TopicPartition, Asked>,
+    told: IndexedMap<TopicPartition, Asked>,
     /// What the next request asks for, or takes out (none). Never what `told` says already.
     changes: SortedMap<TopicPartition, Option<Asked>>,
 }
@@ -78,19 +79,14 @@ impl FetchSession {
         self.told.get(partition)
     }
 
-    /// What the leader was told of each partition, in their order.
-    pub(crate) fn all_told(&self) -> impl Iterator<Item = (&TopicPartition, &Asked)> {
-        self.told.iter()
-    }
-
     /// Whether the broker could misread a request that has only the changes. By name, a topic that was created anew would be asked for
     /// and taken out in one request. And without ids, a request that names no topic would go out in a version with ids.
     fn must_be_whole(&self) -> bool {
         let is_replaced = |(partition, asked): (&TopicPartition, &Option<Asked>)| {
             asked.as_ref().zip(self.told.get(partition)).is_some_and(|(new, old)| new.0 != old.0)
         };
-        let lacks_ids = self.told.values().next().is_some_and(|(topic, _)| *topic == TopicId::ZERO);
-        self.has_names && (lacks_ids || self.changes.iter().any(is_replaced))
+        let lacks_ids = || self.told.values().next().is_some_and(|(topic, _)| *topic == TopicId::ZERO);
+        self.has_names && (lacks_ids() || self.changes.iter().any(is_replaced))
     }
 
     /// Adds to a request what changed since the last one.

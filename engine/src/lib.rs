@@ -21,6 +21,7 @@ mod fetch_session;
 pub mod file_range;
 pub mod group;
 pub mod id;
+pub mod indexed;
 pub mod log;
 pub mod machine;
 pub mod message;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use super::Broker;
 use crate::id::{TopicName, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::metadata::MetadataImage;
 use crate::metrics::{BrokerMetrics, PartitionMetrics, Sensor, Snapshot, TopicMetrics};
-use crate::sorted::SortedMap;
 use crate::time::Instant;
 
 #[derive(Debug, Default)]
@@ -19,7 +19,7 @@ pub(super) struct TopicSensors {
 
 #[derive(Debug, Default)]
 pub(super) struct Sensors {
-    topics: SortedMap<TopicName, TopicSensors>,
+    topics: IndexedMap<TopicName, TopicSensors>,
     isr_shrinks: Sensor,
     isr_expands: Sensor,
 }

@@ -65,6 +65,7 @@ use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::error::ErrorCode;
 use crate::event::Event;
 use crate::id::{Endpoint, IncarnationId, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::log::{LogCompletion, LogIo, PartitionLog, RecoveryPoints, Turn, stray_directory};
 use crate::machine::{
     CallError, CallToken, Effect, Effects, Input, Lane, Machine, Preparation, RequestContext, Wakeup,
@@ -287,7 +288,7 @@ impl Broker {
 
     /// Its replicas, for snapshots.
     #[must_use]
-    pub fn replicas(&self) -> &BTreeMap<TopicPartition, Replica> {
+    pub fn replicas(&self) -> &IndexedMap<TopicPartition, Replica> {
         &self.replicas
     }
 

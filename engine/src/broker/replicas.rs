@@ -9,21 +9,30 @@
 //! the session looks at the partition again. There are two exceptions: a change that no reader can see
 //! ([`Replicas::for_checkpoint`]), and a follower's fetch, which mostly changes nothing ([`Replicas::get_for_fetch`]).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Deref;
 
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::message::IsrMember;
 use crate::offset::Offset;
 use crate::replica::Replica;
-use crate::sorted::{SortedMap, in_step};
+use crate::sorted::SortedMap;
 use crate::time::Instant;
+
+/// Where a partition stands in a fetch or its session; the first is served first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) struct Place {
+    pub(super) rank: u64,
+    /// Where its session keeps it, whatever its rank is.
+    pub(super) slot: usize,
+}
 
 /// Where a partition rests: in which session, and at which place there.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Rest {
     pub(super) session: i32,
-    pub(super) place: u64,
+    pub(super) place: Place,
     pub(super) is_consumer: bool,
     /// The high watermark, which the reader knows.
     pub(super) high_watermark: Offset,
@@ -35,8 +44,9 @@ const RESTS_MAX: usize = 64;
 /// The replicas by partition; to read, a map like any other.
 #[derive(Debug, Default)]
 pub(super) struct Replicas {
-    all: BTreeMap<TopicPartition, Replica>,
-    resting: SortedMap<TopicPartition, Vec<Rest>>,
+    all: IndexedMap<TopicPartition, Replica>,
+    /// A list stays as long as its replica, also when it is empty.
+    resting: IndexedMap<TopicPartition, Vec<Rest>>,
     /// Which follower's session it is in which something rests, and when it was used last.
     fetched: SortedMap<i32, (IsrMember, Instant)>,
     /// What rested, and must be looked at again.
@@ -44,9 +54,9 @@ pub(super) struct Replicas {
 }
 
 impl Deref for Replicas {
-    type Target = BTreeMap<TopicPartition, Replica>;
+    type Target = IndexedMap<TopicPartition, Replica>;
 
-    fn deref(&self) -> &BTreeMap<TopicPartition, Replica> {
+    fn deref(&self) -> &IndexedMap<TopicPartition, Replica> {
         &self.all
     }
 }
@@ -59,13 +69,14 @@ impl Replicas {
 
     pub(super) fn remove(&mut self, partition: &TopicPartition) -> Option<Replica> {
         self.wake(partition);
+        self.resting.remove(partition);
         self.all.remove(partition)
     }
 
     /// The partitions of a topic that have a replica here.
     pub(super) fn of_topic(&self, topic: &TopicName) -> impl Iterator<Item = &TopicPartition> {
         let at = |index| TopicPartition { topic: topic.clone(), partition: PartitionIndex(index) };
-        self.all.range(at(0)..=at(i32::MAX)).map(|(partition, _)| partition)
+        self.all.keys_in(at(0)..=at(i32::MAX))
     }
 
     /// A replica, to change it.
@@ -87,18 +98,15 @@ impl Replicas {
 
     /// A replica, to tell it of a fetch in this session. Others go on resting, so the caller wakes them if that changes anything.
     pub(super) fn get_for_fetch(&mut self, partition: &TopicPartition, session: i32) -> Option<&mut Replica> {
+        let replica = self.all.get_mut(partition)?;
         if let Some(rests) = self.resting.get_mut(partition) {
             let before = rests.len();
             rests.retain(|rest| rest.is_consumer || rest.session != session);
-            let (rested, others) = (rests.len() < before, !rests.is_empty());
-            if !others {
-                self.resting.remove(partition);
-            }
-            if rested {
-                self.note_fetched(partition, session);
+            if rests.len() < before {
+                note_fetched(replica, self.fetched.get(&session));
             }
         }
-        self.all.get_mut(partition)
+        Some(replica)
     }
 
     /// From now on the partition rests there. False if it rests in too many sessions already.
@@ -129,43 +137,32 @@ impl Replicas {
 
     /// The partition rests nowhere any more.
     pub(super) fn wake(&mut self, partition: &TopicPartition) {
-        // With few partitions most of the time nothing rests.
+        // With few partitions nothing ever rests.
         if self.resting.is_empty() {
             return;
         }
-        for rest in self.resting.remove(partition).unwrap_or_default() {
-            self.end_rest(partition, rest);
+        let Some(rests) = self.resting.get_mut(partition).filter(|rests| !rests.is_empty()) else { return };
+        let mut replica = self.all.get_mut(partition);
+        for rest in rests.drain(..) {
+            if let Some(replica) = replica.as_deref_mut().filter(|_| !rest.is_consumer) {
+                note_fetched(replica, self.fetched.get(&rest.session));
+            }
+            self.woken.push_back((partition.clone(), rest));
         }
     }
 
     /// Nothing rests any more.
     pub(super) fn wake_all(&mut self) {
-        for (partition, rests) in std::mem::take(&mut self.resting) {
-            rests.into_iter().for_each(|rest| self.end_rest(&partition, rest));
-        }
+        let resting = self.resting.iter().filter(|(_, rests)| !rests.is_empty());
+        let resting: Vec<TopicPartition> = resting.map(|(partition, _)| partition.clone()).collect();
+        resting.iter().for_each(|partition| self.wake(partition));
         self.fetched.clear();
-    }
-
-    fn end_rest(&mut self, partition: &TopicPartition, rest: Rest) {
-        if !rest.is_consumer {
-            self.note_fetched(partition, rest.session);
-        }
-        self.woken.push_back((partition.clone(), rest));
-    }
-
-    /// Tells a replica of the fetches that were not counted one by one.
-    fn note_fetched(&mut self, partition: &TopicPartition, session: i32) {
-        let replica = self.all.get_mut(partition);
-        if let (Some(replica), Some((follower, at))) = (replica, self.fetched.get(&session)) {
-            replica.follower_rested(follower.broker, *at);
-        }
     }
 
     /// Panics on a bug of ours.
     pub(super) fn invariants(&self) {
-        let mut replica_of = in_step(self.all.iter());
-        for (partition, rests) in self.resting.iter() {
-            let replica = replica_of(partition);
+        for (partition, rests) in &self.resting {
+            let replica = self.all.get(partition);
             for rest in rests {
                 let follower = self.fetched.get(&rest.session).map(|(follower, _)| follower.broker);
                 let may_rest = |replica: &Replica| {
@@ -178,5 +175,12 @@ impl Replicas {
                 );
             }
         }
+    }
+}
+
+/// Tells a replica of the fetches that were not counted one by one.
+fn note_fetched(replica: &mut Replica, last: Option<&(IsrMember, Instant)>) {
+    if let Some((follower, at)) = last {
+        replica.follower_rested(follower.broker, *at);
     }
 }

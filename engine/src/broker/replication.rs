@@ -12,10 +12,11 @@ use super::{Broker, Call, Marks};
 use crate::error::ErrorCode;
 use crate::fetch_session::FetchSession;
 use crate::id::{NodeId, TopicId, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::machine::{CallError, CallToken, Effect, Effects, Lane, Wakeup};
 use crate::message::{FetchRequest, FetchedPartition, Response};
 use crate::replica::{FetchPosition, Follower, Replica};
-use crate::sorted::{SortedMap, SortedSet, in_step};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Instant, Now, earliest};
 
 /// The conversations with leaders.
@@ -24,7 +25,7 @@ pub(super) struct Replication {
     /// Whom this broker follows, and in which partitions. Changes with roles only, so that a broker with many
     /// partitions does not look at all of them when one moves.
     followed: SortedMap<NodeId, SortedSet<TopicPartition>>,
-    leaders: SortedMap<TopicPartition, NodeId>,
+    leaders: IndexedMap<TopicPartition, NodeId>,
     fetchers: SortedMap<NodeId, Fetcher>,
     /// Leaders of whom this step may have something new to ask. Empty between steps.
     due: SortedSet<NodeId>,
@@ -178,7 +179,7 @@ impl Broker {
     /// leads itself, and one that is throttled until the rate is right.
     fn ask_for_moved(&mut self, now: Now, leader: NodeId) {
         let (me, max_bytes) = (self.settings.node, self.settings.config.replica_fetch_max_bytes);
-        let Replication { followed, fetchers, .. } = &mut self.replication;
+        let Replication { followed, leaders, fetchers, .. } = &mut self.replication;
         let (Some(followed), Some(fetcher)) = (followed.get(&leader), fetchers.get_mut(&leader)) else {
             return;
         };
@@ -188,7 +189,7 @@ impl Broker {
         }
         let session = &mut fetcher.session;
         fetcher.moved.retain(|partition| {
-            let replica = self.replicas.get(partition).filter(|_| followed.contains(partition));
+            let replica = self.replicas.get(partition).filter(|_| leaders.get(partition) == Some(&leader));
             let Some(replica) = replica else {
                 session.forget(partition);
                 return false;
@@ -304,12 +305,10 @@ impl Broker {
             assert!(fetcher.writing.is_subset(&fetcher.moved), "who writes has moved");
             let followed = self.replication.followed.get(leader).into_iter().flat_map(SortedSet::iter);
             let still = followed.filter(|partition| !fetcher.moved.contains(partition));
-            let (mut replica_of, mut told_of) =
-                (in_step(self.replicas.iter()), in_step(fetcher.session.all_told()));
             for partition in still.filter(|_| fetcher.session.is_open()) {
-                let Some(replica) = replica_of(partition) else { continue };
+                let Some(replica) = self.replicas.get(partition) else { continue };
                 let fetch = replica.fetch_position().map(|at| replica.fetch_request(at, max_bytes));
-                let told = told_of(partition).map(|(_, told)| told);
+                let told = fetcher.session.told(partition).map(|(_, told)| told);
                 assert_eq!(told, fetch.as_ref(), "the leader knows where {partition} is");
             }
         }

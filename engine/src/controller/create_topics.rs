@@ -65,7 +65,7 @@ impl Controller {
         // Names of metrics cannot tell a dot from an underscore.
         let flat = |byte: u8| if byte == b'.' { b'_' } else { byte };
         let stem = topic.name.find(['.', '_']).map_or(topic.name.as_str(), |end| &topic.name[..end]);
-        let others = self.image.topics().range(TopicName::new(stem)..).map(|(other, _)| other.as_str());
+        let others = self.image.topics().keys_in(TopicName::new(stem)..).map(TopicName::as_str);
         let twin = others.take_while(|other| other.starts_with(stem)).find(|other| {
             other.len() == topic.name.len() && other.bytes().map(flat).eq(topic.name.bytes().map(flat))
         });

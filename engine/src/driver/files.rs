@@ -18,8 +18,8 @@ use std::task::{Context, Poll, Waker};
 use super::mailbox::Mailbox;
 use super::node::Mail;
 use super::platform::Spawner;
+use crate::indexed::IndexedMap;
 use crate::machine::Input;
-use crate::sorted::SortedMap;
 use crate::storage::{Disk, DiskOp, DiskOutcome, DiskToken};
 
 type Execution = Pin<Box<dyn Future<Output = DiskOutcome>>>;
@@ -32,14 +32,14 @@ pub(super) struct Directories<D, S> {
     disk: D,
     spawner: S,
     inbox: Mailbox<Mail>,
-    all: SortedMap<Arc<str>, Directory<D, S>>,
+    all: IndexedMap<Arc<str>, Directory<D, S>>,
     /// How many were removed since idle ones were forgotten.
     removals: usize,
 }
 
 impl<D: Disk, S: Spawner> Directories<D, S> {
     pub(super) fn new(disk: D, spawner: S, inbox: Mailbox<Mail>) -> Directories<D, S> {
-        Directories { disk, spawner, inbox, all: SortedMap::new(), removals: 0 }
+        Directories { disk, spawner, inbox, all: IndexedMap::new(), removals: 0 }
     }
 
     /// The directory in which an operation is about to be performed.

@@ -12,6 +12,7 @@ use crate::epoch::{BrokerEpoch, LeaderEpoch, PartitionEpoch};
 use crate::id::{
     Endpoint, IncarnationId, NodeId, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition,
 };
+use crate::indexed::IndexedMap;
 use crate::message::{FEATURES, KnownFeature, Listeners, ScramCredentials};
 use crate::offset::Offset;
 use crate::variant::ProtocolVariant;
@@ -143,8 +144,8 @@ impl PartitionImage {
 pub struct MetadataImage {
     brokers: BTreeMap<NodeId, BrokerImage>,
     other_listeners: BTreeMap<NodeId, Listeners>,
-    topics: BTreeMap<TopicName, TopicImage>,
-    names: BTreeMap<TopicId, TopicName>,
+    topics: IndexedMap<TopicName, TopicImage>,
+    names: IndexedMap<TopicId, TopicName>,
     broker_settings: BTreeMap<NodeId, Properties>,
     cluster_settings: Properties,
     /// Those of groups and of subscriptions to client metrics, by name.
@@ -178,7 +179,7 @@ impl MetadataImage {
 
     /// Every topic.
     #[must_use]
-    pub fn topics(&self) -> &BTreeMap<TopicName, TopicImage> {
+    pub fn topics(&self) -> &IndexedMap<TopicName, TopicImage> {
         &self.topics
     }
 

@@ -174,23 +174,6 @@ impl<K, V> SortedMap<K, V> {
     }
 }
 
-/// Looks up keys that come in ascending order, in one walk through entries that do so too. For most keys of a map, that costs less
-/// than a search for each.
-pub(crate) fn in_step<'a, K: Ord + 'a, V>(
-    entries: impl Iterator<Item = (&'a K, V)>,
-) -> impl FnMut(&K) -> Option<V> {
-    let mut entries = entries.peekable();
-    move |wanted| {
-        loop {
-            match entries.peek()?.0.cmp(wanted) {
-                Ordering::Less => _ = entries.next(),
-                Ordering::Equal => return entries.next().map(|(_, value)| value),
-                Ordering::Greater => return None,
-            }
-        }
-    }
-}
-
 /// Gets a list ready for a push if it often has a single item. By itself a `Vec` makes room for four, and in a slower way.
 #[inline]
 pub(crate) fn sparingly<T>(items: &mut Vec<T>) -> &mut Vec<T> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
-use super::{RUN_MAX, SortedMap, in_step};
+use super::{RUN_MAX, SortedMap};
 
 #[derive(Clone, Debug)]
 enum Change {
@@ -31,17 +31,6 @@ fn change() -> impl Strategy<Value = Change> {
 }
 
 proptest! {
-    #[test]
-    fn ascending_keys_are_found_as_by_a_search(
-        map in prop::collection::btree_map(0..60_u8, any::<u8>(), 0..40),
-        keys in prop::collection::btree_set(0..60_u8, 0..40),
-    ) {
-        let mut find = in_step(map.iter());
-        for key in &keys {
-            prop_assert_eq!(find(key), map.get(key));
-        }
-    }
-
     #[test]
     fn a_map_does_what_a_btree_map_does(changes in prop::collection::vec(change(), 0..40)) {
         let (mut map, mut model) = (SortedMap::new(), BTreeMap::new());

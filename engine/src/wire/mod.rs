@@ -158,6 +158,9 @@ pub fn encode_response(
     encode_own_response((key, version), correlation, (Duration::ZERO, None), &mut response.clone(), out);
 }
 
+/// About what a partition takes in a Fetch response, without its records.
+const FETCHED_PARTITION_BYTES: usize = 128;
+
 /// [`encode_response`] for a caller that owns the response, which spares a copy. The response is the same afterwards.
 pub(crate) fn encode_own_response(
     (key, version): (ApiKey, i16),
@@ -169,6 +172,11 @@ pub(crate) fn encode_own_response(
     assert_eq!(key, response.key(), "a response must answer its request");
     assert!(supported_versions(key).contains(&version), "the version must be one we speak");
     assert!(!has_records_in_files(response), "records in a file are sent in parts");
+    if let Response::Fetch(fetch) = response {
+        // A buffer that grows with each partition would copy the records again and again.
+        let partitions = fetch.topics.iter().flat_map(|topic| &topic.partitions);
+        out.reserve(partitions.map(|partition| partition.records.len() + FETCHED_PARTITION_BYTES).sum());
+    }
     put_frame(out, |out| {
         header::write_response_header(key, version, correlation, out);
         let mut io = Io::write(out, version, is_flexible(key, version));

@@ -19,6 +19,7 @@ const VOCABULARY: &[&str] = &[
     "event",
     "config",
     "sorted",
+    "indexed",
     "metrics",
 ];
 const LAYERS: &[(&str, &[&str])] = &[
@@ -31,6 +32,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("file_range", &[]),
     ("variant", &[]),
     ("sorted", &[]),
+    ("indexed", &[]),
     ("metrics", &["id", "offset", "time"]),
     ("codec", &["id", "epoch", "offset", "time", "error", "file_range", "rng"]),
     ("message", &["id", "epoch", "offset", "time", "error", "file_range", "codec"]),

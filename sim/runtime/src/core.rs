@@ -13,7 +13,7 @@ use tribunal_engine::rng::Rng;
 
 use super::clock::HostClock;
 use super::cpu::Cpu;
-use super::disk::{DiskState, RecentBlocks};
+use super::disk::{DiskState, SharedBlocks};
 use super::executor::Tasks;
 use super::host::{Host, HostId, HostSettings, HostStatus};
 use super::network::Network;
@@ -33,7 +33,7 @@ pub(crate) struct Runtime {
     /// How often a clock was set, which fires the timers of its host.
     pub(crate) clock_changes: Cell<u64>,
     closing: Cell<bool>,
-    recent_blocks: RecentBlocks,
+    blocks: SharedBlocks,
     pub(crate) tasks: RefCell<Tasks>,
     pub(crate) timers: RefCell<Timers>,
     pub(crate) stalls: RefCell<Stalls>,
@@ -52,7 +52,7 @@ impl Runtime {
             attention: Cell::new(false),
             clock_changes: Cell::new(0),
             closing: Cell::new(false),
-            recent_blocks: RecentBlocks::default(),
+            blocks: SharedBlocks::default(),
             tasks: RefCell::new(Tasks::new(root.fork("sched"))),
             timers: RefCell::default(),
             stalls: RefCell::default(),
@@ -83,7 +83,7 @@ impl Runtime {
             disk: Rc::new(RefCell::new(DiskState::new(
                 settings.disk,
                 self.root.fork(&format!("disk/{name}")),
-                self.recent_blocks.clone(),
+                self.blocks.clone(),
             ))),
             pause_rng: self.root.fork(&format!("pauses/{name}")),
             stalled_until: None,

@@ -8,7 +8,7 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::rc::Rc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Buf, BytesMut};
 use tokio::io::ReadBuf;
@@ -167,14 +167,21 @@ impl Flow {
         }
     }
 
-    /// Takes what the sender writes, as far as its socket has room.
-    pub(crate) fn write(&self, context: &Context<'_>, bytes: &[u8], spares: &BufferPool) -> Poll<usize> {
+    /// How many of the bytes that the sender writes its socket has room for.
+    fn room_for(&self, context: &Context<'_>, bytes: usize) -> Poll<usize> {
         let (outgoing, room) = (&mut *self.outgoing.borrow_mut(), self.window.borrow().limits().unsent);
-        let taken = bytes.len().min(room.saturating_sub(outgoing.bytes.len()));
-        if taken == 0 && !bytes.is_empty() {
+        let taken = bytes.min(room.saturating_sub(outgoing.bytes.len()));
+        if taken == 0 && bytes > 0 {
             outgoing.writer = Some(context.waker().clone());
             return Poll::Pending;
         }
+        Poll::Ready(taken)
+    }
+
+    /// Takes what the sender writes, as far as its socket has room.
+    pub(crate) fn write(&self, context: &Context<'_>, bytes: &[u8], spares: &BufferPool) -> Poll<usize> {
+        let taken = ready!(self.room_for(context, bytes.len()));
+        let outgoing = &mut *self.outgoing.borrow_mut();
         if outgoing.bytes.capacity() == 0 {
             outgoing.bytes = spares.take();
         }
@@ -182,14 +189,21 @@ impl Flow {
         Poll::Ready(taken)
     }
 
-    /// Takes the sender's buffer and leaves another, unless something waits to be sent or the socket has no room for it.
-    pub(crate) fn take_whole(&self, buffer: &mut BytesMut, spares: &BufferPool) -> bool {
-        let outgoing = &mut *self.outgoing.borrow_mut();
-        let fits = outgoing.bytes.is_empty() && buffer.len() <= self.window.borrow().limits().unsent;
-        if fits {
-            outgoing.bytes = std::mem::replace(buffer, spares.take());
-        }
-        fits
+    /// The same without a copy: it takes the front of the sender's buffer. A sender whose buffer is used up gets another.
+    pub(crate) fn take(
+        &self,
+        context: &Context<'_>,
+        buffer: &mut BytesMut,
+        spares: &BufferPool,
+    ) -> Poll<usize> {
+        let taken = ready!(self.room_for(context, buffer.len()));
+        let piece = if taken == buffer.len() {
+            std::mem::replace(buffer, spares.take())
+        } else {
+            buffer.split_to(taken)
+        };
+        self.outgoing.borrow_mut().bytes.unsplit(piece);
+        Poll::Ready(taken)
     }
 
     /// Whether the network must be told of what was written. From then on it counts as told.

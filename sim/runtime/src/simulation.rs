@@ -433,7 +433,7 @@ impl Simulation {
     /// Whether two different hosts have a file with the same bytes. It is not read whole: it may not fit into memory.
     pub fn have_same_file(&self, one: HostId, other: HostId, file: &FileName) -> bool {
         let hosts = self.runtime.hosts.borrow();
-        hosts[one.index()].disk.borrow_mut().has_same(&mut hosts[other.index()].disk.borrow_mut(), file)
+        hosts[one.index()].disk.borrow().has_same(&hosts[other.index()].disk.borrow(), file)
     }
 
     /// Up to `length` bytes of a file from `position`.

@@ -29,7 +29,7 @@ use turmoil::net::{TcpListener, TcpStream};
 
 use super::clock::WALL_START_MS;
 use super::cpu::Cpu;
-use super::disk::{DiskState, FileStatus, PowerLoss, RecentBlocks};
+use super::disk::{DiskState, FileStatus, PowerLoss, SharedBlocks};
 use super::host::HostSettings;
 
 /// A machine of a turmoil simulation.
@@ -50,7 +50,7 @@ impl StockHost {
             name: Arc::from(name),
             wall_offset_ms: settings.clock.wall_offset_ms,
             cpu: Rc::new(RefCell::new(Cpu::new(settings.cpu))),
-            disk: Rc::new(RefCell::new(DiskState::new(settings.disk, rng, RecentBlocks::default()))),
+            disk: Rc::new(RefCell::new(DiskState::new(settings.disk, rng, SharedBlocks::default()))),
         }
     }
 

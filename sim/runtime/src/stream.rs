@@ -148,9 +148,8 @@ impl SimStream {
         context: &mut Context<'_>,
         buffer: &mut BytesMut,
     ) -> Poll<io::Result<usize>> {
-        let length = buffer.len();
-        if self.outgoing().is_some_and(|outgoing| self.runtime.network.take_whole(outgoing, buffer)) {
-            return Poll::Ready(Ok(length));
+        if let Some(outgoing) = self.outgoing() {
+            return self.runtime.network.take(outgoing, context, buffer).map(Ok);
         }
         cold_path();
         let sent = ready!(Pin::new(self).poll_write(context, buffer))?;

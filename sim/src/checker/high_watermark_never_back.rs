@@ -17,11 +17,10 @@
 //! under the new leader, consumers saw nothing wrong, so reads are judged by the mark at the end of the run, and
 //! only where enough replicas are in sync to tell.
 
-use std::collections::BTreeMap;
-
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{BatchId, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::indexed::IndexedMap;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Guarantee;
@@ -55,7 +54,7 @@ impl Watch {
 /// The checker.
 #[derive(Debug, Default)]
 pub struct HighWatermarkNeverBack {
-    watches: BTreeMap<TopicPartition, Watch>,
+    watches: IndexedMap<TopicPartition, Watch>,
     checked: u64,
     found: Found,
 }
@@ -112,7 +111,7 @@ impl HighWatermarkNeverBack {
     ) {
         let Some((leader, replica)) = state.legitimate_leader() else { return };
         let Some(epoch) = replica.leads else { return };
-        let watch = self.watches.entry(partition.clone()).or_insert(Watch::NEW);
+        let watch = self.watches.get_or_insert_with(partition, || Watch::NEW);
         self.checked += 1;
         // Its own word for where it begins: after a power failure its log may be longer than what is known of it.
         let begins = match event {

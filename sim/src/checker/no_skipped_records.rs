@@ -192,7 +192,7 @@ impl Walk<'_> {
             commit.at <= step.at
                 && before.offset < commit.offset
                 && commit.offset <= step.offset
-                && !ids.contains(commit.member.as_str())
+                && !ids.contains(&*commit.member)
         })
     }
 

@@ -22,6 +22,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use tribunal_engine::event::{BatchId, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::indexed::IndexedMap;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{Record, RecordBatch, batches};
 use tribunal_engine::time::Instant;
@@ -41,7 +42,7 @@ type Agreed = BTreeMap<(NodeId, NodeId), Offset>;
 /// The checker.
 #[derive(Debug, Default)]
 pub struct ReplicasIdentical {
-    agreed: BTreeMap<TopicPartition, Agreed>,
+    agreed: IndexedMap<TopicPartition, Agreed>,
     checked: u64,
     found: Found,
 }
@@ -113,10 +114,7 @@ impl ReplicasIdentical {
     ) {
         let Some(replica) = state.replicas.get(&broker) else { return };
         let Some(end) = committed_end(replica) else { return };
-        let agreed = match self.agreed.get_mut(partition) {
-            Some(agreed) => agreed,
-            None => self.agreed.entry(partition.clone()).or_default(),
-        };
+        let agreed = self.agreed.get_or_default(partition);
         for (other, other_replica) in &state.replicas {
             let Some(other_end) = committed_end(other_replica).filter(|_| *other != broker) else { continue };
             let known = agreed.entry((broker.min(*other), broker.max(*other))).or_insert(Offset::ZERO);

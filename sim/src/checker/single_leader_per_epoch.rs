@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::indexed::IndexedMap;
 use tribunal_scenario::Guarantee;
 
 use super::found::Found;
@@ -22,7 +23,7 @@ use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView};
 #[derive(Debug, Default)]
 pub struct SingleLeaderPerEpoch {
     /// Who acted first in each epoch.
-    leaders: BTreeMap<TopicPartition, BTreeMap<LeaderEpoch, NodeId>>,
+    leaders: IndexedMap<TopicPartition, BTreeMap<LeaderEpoch, NodeId>>,
     checked: u64,
     found: Found,
 }
@@ -46,11 +47,7 @@ impl Checker for SingleLeaderPerEpoch {
             _ => return,
         };
         self.checked += 1;
-        let epochs = match self.leaders.get_mut(partition) {
-            Some(epochs) => epochs,
-            None => self.leaders.entry(partition.clone()).or_default(),
-        };
-        let first = *epochs.entry(epoch).or_insert(broker);
+        let first = *self.leaders.get_or_default(partition).entry(epoch).or_insert(broker);
         if first != broker {
             self.found.add(|| {
                 let text = format!(

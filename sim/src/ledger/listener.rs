@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::indexed::IndexedMap;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_scenario::Plan;
@@ -42,7 +43,7 @@ pub struct Evidence<'a> {
 pub struct Listener {
     plan: Plan,
     book: OpenLedger,
-    logs: BTreeMap<TopicPartition, Log>,
+    logs: IndexedMap<TopicPartition, Log>,
     quorum: Quorum,
     halted: Halted,
     /// When the processes of each node ended, and whether a disk error ended them.
@@ -61,7 +62,7 @@ impl Listener {
         Listener {
             plan: plan.clone(),
             book: OpenLedger::default(),
-            logs: BTreeMap::new(),
+            logs: IndexedMap::new(),
             quorum: Quorum::new(plan),
             halted: Halted::new(),
             ends: BTreeMap::new(),
@@ -83,10 +84,7 @@ impl Listener {
                 .filter(|log| log.topic.as_str() != TopicName::CLUSTER_METADATA)
             {
                 Some(name) => {
-                    let log = match self.logs.get_mut(name) {
-                        Some(log) => log,
-                        None => self.logs.entry(name.clone()).or_insert(Log::new(&self.plan, name)),
-                    };
+                    let log = self.logs.get_or_insert_with(name, || Log::new(&self.plan, name));
                     if log.hear(&mut self.book, at, node, event) {
                         log.note_obstacle(&mut self.book, at, &self.halted);
                     }

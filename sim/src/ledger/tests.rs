@@ -56,7 +56,7 @@ fn committed_in(topic: &str) -> Sample {
     sample.plan.cluster.config.topic_defaults.min_insync_replicas = 2;
     sample.partition = TopicPartition::new(topic, 0);
     // The sample looks up where a log ends.
-    sample.view.partitions.entry(sample.partition.clone()).or_insert_with(|| PartitionView::new(2));
+    sample.view.partitions.get_or_insert_with(&sample.partition, || PartitionView::new(2));
     sample.elect(1, 0, &[1, 2, 3]);
     (1..=3).for_each(|broker| sample.append(broker, 0, 4, 0, broker == 1));
     (1..=3).for_each(|broker| sample.append(broker, 5, 9, 0, broker == 1));

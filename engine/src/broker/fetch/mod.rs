@@ -13,9 +13,9 @@ use std::hint::cold_path;
 use std::iter;
 
 use self::plan::{Available, Limits, Plan, Reader, Target, Verdict};
-use self::session::{Answered, Place, Session, Sessions, TopicKey, Wanted};
+use self::session::{Answered, Session, Sessions, TopicKey, Wanted};
 use super::parked::{ParkId, Parked};
-use super::replicas::Rest;
+use super::replicas::{Place, Rest};
 use super::{Broker, BrokerSettings, DiskWait, Marks, partition_of};
 use crate::error::ErrorCode;
 use crate::event::Event;

@@ -5,9 +5,10 @@
 //! What a consumer may see is looked up once for a partition: reading the high watermark again while it moves would
 //! disclose what the answer does not account for (KAFKA-9807).
 
-use super::session::{Answered, Place, TopicKey, Wanted};
+use super::session::{Answered, TopicKey, Wanted};
 use crate::access::Rights;
 use crate::broker::Broker;
+use crate::broker::replicas::Place;
 use crate::error::ErrorCode;
 use crate::event::Event;
 use crate::id::{NodeId, TopicPartition};

@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hint::cold_path;
 
 use crate::broker::parked::ParkId;
+use crate::broker::replicas::Place;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, PartitionIndex, TopicId, TopicName};
 use crate::message::{FetchPartition, FetchRequest, FetchedPartition};
@@ -30,9 +31,6 @@ pub(super) const EVICTION: Duration = Duration::from_secs(120);
 
 /// The first version whose topics have ids.
 const TOPIC_IDS: i16 = 13;
-
-/// Where a partition stands in an order; the first is served first.
-pub(super) type Place = u64;
 
 /// How a reader names a topic: by name up to version 12, by id from then on.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -113,10 +111,12 @@ struct Cache {
     follower: bool,
     created: Instant,
     used: Instant,
-    /// Trees, because a client may put in as many as it likes, in any order.
-    partitions: BTreeMap<Place, Wanted>,
-    places: BTreeMap<(TopicKey, PartitionIndex), Place>,
-    next_place: Place,
+    /// By slot.
+    partitions: Vec<Option<Wanted>>,
+    free_slots: Vec<usize>,
+    /// A tree, because a client may put in as many as it likes, with any names.
+    slots: BTreeMap<(TopicKey, PartitionIndex), usize>,
+    last_rank: u64,
     /// What a request looks at. The others rest: they have nothing to say until somebody wakes them.
     awake: BTreeSet<Place>,
     /// Its request that waits, if none has come since.
@@ -144,7 +144,7 @@ pub(super) struct Sessions {
 impl Cache {
     fn wants(&mut self, wanted: Wanted) {
         let key = (wanted.topic.clone(), wanted.fetch.partition);
-        let Some(known) = self.places.get(&key).and_then(|place| self.partitions.get_mut(place)) else {
+        let Some(known) = self.slots.get(&key).and_then(|slot| self.partitions[*slot].as_mut()) else {
             return self.push(key, Wanted { told: Told::NOTHING, ..wanted });
         };
         self.awake.insert(known.place);
@@ -157,43 +157,55 @@ impl Cache {
     }
 
     fn push(&mut self, key: (TopicKey, PartitionIndex), wanted: Wanted) {
-        self.next_place += 1;
-        let place = self.next_place;
-        self.places.insert(key, place);
+        self.last_rank += 1;
+        let slot = self.free_slots.pop().unwrap_or_else(|| {
+            self.partitions.push(None);
+            self.partitions.len() - 1
+        });
+        let place = Place { rank: self.last_rank, slot };
+        self.slots.insert(key, slot);
         self.awake.insert(place);
-        self.partitions.insert(place, Wanted { place, ..wanted });
+        self.partitions[slot] = Some(Wanted { place, ..wanted });
     }
 
-    fn take(&mut self, place: Place) -> Option<Wanted> {
-        self.awake.remove(&place);
-        self.partitions.remove(&place)
+    /// What stands at a place, unless it has moved or gone.
+    fn at(&self, place: Place) -> Option<&Wanted> {
+        self.partitions.get(place.slot)?.as_ref().filter(|known| known.place == place)
     }
 
     #[cold]
     fn forget(&mut self, key: &(TopicKey, PartitionIndex)) {
-        if let Some(place) = self.places.remove(key) {
-            self.take(place);
+        if let Some(known) = self.slots.remove(key).and_then(|slot| self.partitions[slot].take()) {
+            self.awake.remove(&known.place);
+            self.free_slots.push(known.place.slot);
         }
     }
 
-    fn move_to_end(&mut self, key: (TopicKey, PartitionIndex), place: Place) {
-        if place == self.next_place {
-            self.awake.insert(place);
-        } else if let Some(known) = self.take(place) {
-            self.push(key, known);
+    /// Finds a partition. It needs no search if it was read from this session.
+    fn slot_of(&self, wanted: &Wanted) -> Option<usize> {
+        let is_it =
+            |known: &Wanted| known.fetch.partition == wanted.fetch.partition && known.topic == wanted.topic;
+        if self.at(wanted.place).is_some_and(is_it) {
+            return Some(wanted.place.slot);
         }
+        self.slots.get(&(wanted.topic.clone(), wanted.fetch.partition)).copied()
     }
 
     /// Takes in what is answered; true if it must be told.
     fn tell(&mut self, wanted: &Wanted, fetched: &FetchedPartition) -> bool {
-        let key = (wanted.topic.clone(), wanted.fetch.partition);
-        let Some(place) = self.places.get(&key).copied() else { return false };
-        let Some(known) = self.partitions.get_mut(&place) else { return false };
+        let Some(known) = self.slot_of(wanted).and_then(|slot| self.partitions[slot].as_mut()) else {
+            return false;
+        };
         let news = known.is_news(fetched);
         // After an error the next good answer is news whatever it says.
         known.told = if fetched.error.is_error() { Told::NOTHING } else { Told::by(fetched) };
         if fetched.has_records() {
-            self.move_to_end(key, place);
+            if known.place.rank != self.last_rank {
+                self.awake.remove(&known.place);
+                self.last_rank += 1;
+                known.place.rank = self.last_rank;
+            }
+            self.awake.insert(known.place);
         }
         news
     }
@@ -208,7 +220,7 @@ fn for_each_named(request: &FetchRequest, mut each: impl FnMut(Wanted)) {
     for topic in &request.topics {
         for fetch in &topic.partitions {
             let topic = TopicKey::of(topic.name.as_ref(), topic.id);
-            each(Wanted { place: 0, topic, fetch: fetch.clone(), told: Told::NOTHING });
+            each(Wanted { place: Place::default(), topic, fetch: fetch.clone(), told: Told::NOTHING });
         }
     }
 }
@@ -245,8 +257,10 @@ impl Sessions {
             let follower = request.replica != NodeId::NONE;
             let begins = request.session_epoch == FetchRequest::INITIAL_EPOCH;
             let session = if begins { Session::Begin { by_id, follower } } else { Session::None };
-            let mut places = 0..;
-            for_each_named(request, |wanted| want(Wanted { place: places.next().unwrap_or(0), ..wanted }));
+            let mut places = (0..).map(|rank| Place { rank, slot: 0 });
+            for_each_named(request, |wanted| {
+                want(Wanted { place: places.next().unwrap_or_default(), ..wanted });
+            });
             return Ok(session);
         }
         let (id, epoch) = (request.session_id, request.session_epoch);
@@ -262,11 +276,11 @@ impl Sessions {
             let key = TopicKey::of(topic.name.as_ref(), topic.id);
             topic.partitions.iter().for_each(|partition| cache.forget(&(key.clone(), *partition)));
         }
-        if cache.partitions.is_empty() {
+        if cache.slots.is_empty() {
             self.remove(id);
             return Ok(Session::None);
         }
-        cache.awake.iter().filter_map(|place| cache.partitions.get(place).cloned()).for_each(want);
+        cache.awake.iter().filter_map(|place| cache.at(*place).cloned()).for_each(want);
         cache.epoch = FetchRequest::epoch_after(epoch);
         cache.waiting = None;
         self.touch(id, now);
@@ -275,7 +289,7 @@ impl Sessions {
 
     /// How many partitions a session has.
     pub(super) fn size(&self, id: i32) -> usize {
-        self.caches.get(&id).map_or(0, |cache| cache.partitions.len())
+        self.caches.get(&id).map_or(0, |cache| cache.slots.len())
     }
 
     /// The request of a session waits.
@@ -295,7 +309,7 @@ impl Sessions {
     /// Requests of the session look at what stands there again. Returns it, and the request that waits already.
     pub(super) fn wake(&mut self, id: i32, place: Place) -> Option<(Wanted, Option<ParkId>)> {
         let cache = self.caches.get_mut(&id)?;
-        let wanted = cache.partitions.get(&place)?.clone();
+        let wanted = cache.at(place)?.clone();
         cache.awake.insert(place);
         Some((wanted, cache.waiting))
     }
@@ -338,9 +352,10 @@ impl Sessions {
             follower,
             created: now,
             used: now,
-            partitions: BTreeMap::new(),
-            places: BTreeMap::new(),
-            next_place: 0,
+            partitions: Vec::with_capacity(answered.len()),
+            free_slots: Vec::new(),
+            slots: BTreeMap::new(),
+            last_rank: 0,
             awake: BTreeSet::new(),
             waiting: None,
             size: answered.len(),
@@ -379,10 +394,10 @@ impl Sessions {
         let Some(cache) = self.caches.get_mut(&id) else { return };
         self.by_use.remove(&(cache.used, id));
         cache.used = now;
-        if cache.size != cache.partitions.len() {
+        if cache.size != cache.slots.len() {
             self.evictable.remove(&cache.worth(id));
             self.evictable_by_follower.remove(&cache.worth(id));
-            cache.size = cache.partitions.len();
+            cache.size = cache.slots.len();
         }
         self.by_use.insert((now, id));
         let old = now.since(cache.created) > EVICTION;
@@ -407,7 +422,7 @@ impl Sessions {
     pub(super) fn invariants(&self) {
         assert!(self.caches.len() <= self.slots, "more fetch sessions than slots");
         assert_eq!(self.caches.len(), self.by_use.len(), "every fetch session was used once last");
-        let stands = |cache: &Cache| cache.awake.iter().all(|place| cache.partitions.contains_key(place));
+        let stands = |cache: &Cache| cache.awake.iter().all(|place| cache.at(*place).is_some());
         assert!(self.caches.values().all(stands), "a session looks at what it does not have");
         assert!(self.evictable.is_subset(&self.evictable_by_follower), "a follower may evict what any may");
     }

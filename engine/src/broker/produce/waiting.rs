@@ -8,6 +8,7 @@ use std::hint::cold_path;
 use super::super::parked::{ParkId, Parked};
 use super::appended::Appended;
 use crate::id::{ConnectionId, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::machine::{RequestContext, Wakeup};
 use crate::message::{Acks, ProducedPartition};
 use crate::offset::Offset;
@@ -60,7 +61,7 @@ impl Lines {
 pub(in crate::broker) struct ParkedProduces {
     requests: Parked<Waiting>,
     /// Empty ones are kept for the next request, as long as this broker leads their partition.
-    lines: SortedMap<TopicPartition, Lines>,
+    lines: IndexedMap<TopicPartition, Lines>,
 }
 
 impl ParkedProduces {
@@ -171,7 +172,7 @@ impl ParkedProduces {
     /// Panics on a bug of ours.
     pub(in crate::broker) fn invariants(&self) {
         self.requests.invariants();
-        for (partition, lines) in self.lines.iter() {
+        for (partition, lines) in &self.lines {
             let waits = |id| self.get(id).is_some_and(|waiting| waiting.open.contains_key(partition));
             assert!(lines.all().all(waits), "a request is in line for {partition} and does not wait for it");
         }

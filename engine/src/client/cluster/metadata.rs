@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{Endpoint, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::message::{LeaderIdAndEpoch, MetadataBroker, MetadataPartition, MetadataResponse, MetadataTopic};
 
 /// The leader of a partition, as far as a client knows.
@@ -34,14 +35,14 @@ struct KnownTopic {
     id: TopicId,
     /// What the last answer said; `None` before the first.
     error: Option<ErrorCode>,
-    partitions: BTreeMap<PartitionIndex, KnownPartition>,
+    partitions: IndexedMap<PartitionIndex, KnownPartition>,
     /// Those with a leader, ascending: kept, because every record may ask.
     available: Vec<PartitionIndex>,
 }
 
 impl Default for KnownTopic {
     fn default() -> Self {
-        KnownTopic { id: TopicId::ZERO, error: None, partitions: BTreeMap::new(), available: Vec::new() }
+        KnownTopic { id: TopicId::ZERO, error: None, partitions: IndexedMap::new(), available: Vec::new() }
     }
 }
 
@@ -50,7 +51,7 @@ impl Default for KnownTopic {
 pub(in crate::client) struct Metadata {
     brokers: BTreeMap<NodeId, Endpoint>,
     controller: Option<NodeId>,
-    topics: BTreeMap<TopicName, KnownTopic>,
+    topics: IndexedMap<TopicName, KnownTopic>,
     version: u64,
 }
 
@@ -83,7 +84,7 @@ impl Metadata {
     }
 
     fn adopt_topic(&mut self, name: &TopicName, answer: &MetadataTopic) -> bool {
-        let known = self.topics.entry(name.clone()).or_default();
+        let known = self.topics.get_or_default(name);
         let before = known.clone();
         known.error = Some(answer.error);
         if answer.error.is_error() {
@@ -133,7 +134,7 @@ impl Metadata {
     /// Notes that a partition has come to `epoch`. A leader of an earlier one is deposed, though it may not know: the partition
     /// has none until an answer names that epoch or a later one (Kafka's `Metadata.updateLastSeenEpochIfNewer`).
     pub(in crate::client) fn learn_epoch(&mut self, partition: &TopicPartition, epoch: LeaderEpoch) {
-        let topic = self.topics.entry(partition.topic.clone()).or_default();
+        let topic = self.topics.get_or_default(&partition.topic);
         let is_news = match topic.partitions.get(&partition.partition) {
             Some(known) => epoch > known.epoch,
             // The first answer may be out of date, too. After it, only answers say which partitions there are.

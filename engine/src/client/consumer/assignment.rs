@@ -2,13 +2,14 @@
 //!
 //! Pure: it is told the time.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
 
 use super::ConsumedRecord;
 use crate::epoch::LeaderEpoch;
 use crate::id::{NodeId, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::offset::Offset;
 use crate::record::{BatchError, CommittedOnly, Record, take_batch, take_legacy_message};
 use crate::sorted::SortedSet;
@@ -134,7 +135,7 @@ impl Assigned {
 
 /// All assigned partitions.
 pub(super) struct Assignment {
-    partitions: BTreeMap<TopicPartition, Assigned>,
+    partitions: IndexedMap<TopicPartition, Assigned>,
     /// Partitions with fetched records, in the order the records came.
     ready: VecDeque<TopicPartition>,
     /// Partitions that may need another request than before, or are assigned no longer. Every change puts its partition here, so
@@ -146,7 +147,7 @@ pub(super) struct Assignment {
 impl Assignment {
     pub(super) fn new() -> Self {
         Assignment {
-            partitions: BTreeMap::new(),
+            partitions: IndexedMap::new(),
             ready: VecDeque::new(),
             changed: SortedSet::new(),
             generations: 0,
@@ -184,7 +185,7 @@ impl Assignment {
         self.ready.retain(|partition| partitions.contains(partition));
         for partition in partitions {
             let generation = self.generations;
-            self.partitions.entry(partition).or_insert_with(|| Assigned::new(generation, now));
+            self.partitions.get_or_insert_with(&partition, || Assigned::new(generation, now));
         }
         self.touch_all();
     }

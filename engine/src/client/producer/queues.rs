@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use super::batch::Batch;
 use super::sequences::Sequences;
 use crate::id::TopicPartition;
+use crate::indexed::IndexedMap;
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Instant;
 
@@ -43,7 +44,7 @@ impl Queue {
 #[derive(Default)]
 pub(super) struct Queues {
     all: Vec<(TopicPartition, Queue)>,
-    places: SortedMap<TopicPartition, Place>,
+    places: IndexedMap<TopicPartition, Place>,
     /// The places of those that are not empty, and when their first batch was made.
     filled: SortedMap<TopicPartition, (Place, Instant)>,
     /// The same in the order of these times.

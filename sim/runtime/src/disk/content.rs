@@ -1,311 +1,162 @@
-//! The bytes of a file, as a list of shared slices.
+//! The bytes of a file, as whole blocks and a tail.
 //!
-//! A large part is kept as the slice it came in: appending copies nothing and a read within it is a slice again.
-//! Small parts are copied together, so that a small record does not hold the whole buffer it arrived in: buffers that
-//! are free again are read into again, and touching new memory costs more than copying.
-//!
-//! All but the end of a large file can be compressed. Few readers come back to it, and the values of scenarios are mostly filling.
-//! Replicas write the same bytes, so their disks share whole blocks, plain and compressed.
+//! What is appended is copied, so that a record does not hold the buffer it arrived in. All but the end of a large file can be compressed:
+//! few readers come back to it, and the values of scenarios are mostly filling.
 
-use std::cell::RefCell;
-use std::collections::VecDeque;
-use std::fmt;
 use std::rc::Rc;
 
-use bytes::{Bytes, BytesMut};
-use zstd::bulk::{Compressor, Decompressor};
+use bytes::Bytes;
+use tribunal_engine::storage::FileName;
 
-/// Parts below this size are copied together.
-const COPY_BELOW: usize = 16 * 1024;
-/// Room for copied parts at the beginning of a file. It grows with the file, up to the rest of a block.
-const ROOM_MIN: u64 = 512;
-/// So many bytes are shared or compressed together.
-const BLOCK: u64 = 32 * 1024;
-/// So many bytes at the end of a file are not compressed.
-const PLAIN: u64 = 512 * 1024;
-/// So many blocks are remembered. A follower that is further behind keeps blocks of its own.
-const RECENT: usize = 64;
+use super::block::{BLOCK, Block, SharedBlocks};
+
+/// So many blocks at the end of a file are not compressed.
+const PLAIN: usize = 16;
+/// After a block that cannot be compressed, so many are not tried.
+const SKIPPED: usize = 15;
 /// What is read so often in a row is kept: a reader that cannot get past a damaged batch asks for it without a pause.
 const OFTEN: u8 = 16;
-/// The level of zstd. At it, zstd is nearly as fast as LZ4, leaves less than half as many bytes, and unpacks the filling of values three times as fast.
-const LEVEL: i32 = -1;
-
-/// The blocks that the disks of a simulation have filled or compressed last. Cheap to clone.
-#[derive(Clone, Default)]
-pub(crate) struct RecentBlocks(Rc<RefCell<Recent>>);
-
-#[derive(Default)]
-struct Recent {
-    /// The newest first.
-    filled: VecDeque<Chunk>,
-    /// Each as it was and compressed, the newest first.
-    blocks: VecDeque<(Bytes, Rc<[u8]>)>,
-    /// Made when it is needed: most runs compress nothing.
-    compressor: Option<Compressor<'static>>,
-}
-
-impl RecentBlocks {
-    /// Puts a recent block in the place of this one, if there is one with the same bytes.
-    fn share(&self, block: &mut Chunk) {
-        let filled = &mut self.0.borrow_mut().filled;
-        match filled.iter().find(|known| known.start == block.start && known.bytes == block.bytes) {
-            Some(known) => block.bytes = known.bytes.clone(),
-            None => {
-                filled.truncate(RECENT - 1);
-                filled.push_front(block.clone());
-            }
-        }
-    }
-
-    /// These bytes, compressed: a recent block, if there is one.
-    fn compressed(&self, plain: Bytes) -> Rc<[u8]> {
-        let Recent { blocks, compressor, .. } = &mut *self.0.borrow_mut();
-        if let Some((_, known)) = blocks.iter().find(|(bytes, _)| are_equal(bytes, &plain)) {
-            return Rc::clone(known);
-        }
-        let compressor =
-            compressor.get_or_insert_with(|| Compressor::new(LEVEL).expect("zstd has this level"));
-        let block = Rc::from(compressor.compress(&plain).expect("any bytes can be compressed"));
-        blocks.truncate(RECENT - 1);
-        blocks.push_front((plain, Rc::clone(&block)));
-        block
-    }
-}
-
-impl fmt::Debug for RecentBlocks {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("RecentBlocks").finish_non_exhaustive()
-    }
-}
-
-#[derive(Clone, Debug)]
-struct Chunk {
-    start: u64,
-    bytes: Bytes,
-}
-
-impl Chunk {
-    fn end(&self) -> u64 {
-        self.start + self.bytes.len() as u64
-    }
-}
 
 /// A growing sequence of bytes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Content {
-    /// The beginning, compressed.
-    blocks: Vec<Rc<[u8]>>,
-    /// What follows. The first may begin within a block.
-    chunks: Vec<Chunk>,
-    /// Copied small parts behind the last chunk.
-    tail: BytesMut,
-    /// Whether a tail has become full since blocks were shared.
-    has_filled: bool,
-    /// What was read of the tail last: each follower and each consumer reads the same. Or what is read again and again.
-    last_read: Option<Chunk>,
-    /// Where the last read before the tail began, and how many in a row have begun there.
-    repeated: (u64, u8),
-    length: u64,
+    blocks: Vec<Rc<Block>>,
+    /// Less than a block.
+    tail: Vec<u8>,
+    /// How many blocks were compared with those of other disks.
+    shared: usize,
+    /// The next block to compress.
+    next_packed: usize,
+    /// What was read of the end last, and where it begins: each follower and each consumer reads the same. Or what is read again and again.
+    last_read: Option<(usize, Bytes)>,
+    /// Where the last read began, and how many in a row have begun there.
+    repeated: (usize, u8),
 }
 
 impl Content {
     pub(super) fn length(&self) -> u64 {
-        self.length
+        self.size() as u64
+    }
+
+    fn size(&self) -> usize {
+        self.blocks.len() * BLOCK + self.tail.len()
     }
 
     /// Adds `part` at the end.
-    pub(super) fn append(&mut self, part: Bytes) {
-        if part.is_empty() {
-            return;
-        }
-        if part.len() < COPY_BELOW {
-            self.copy(&part);
-        } else {
-            self.seal();
-            let start = self.length;
-            self.length += part.len() as u64;
-            self.chunks.push(Chunk { start, bytes: part });
-        }
-    }
-
-    fn copy(&mut self, mut part: &[u8]) {
-        loop {
-            let fits = part.len().min(self.tail.capacity() - self.tail.len());
-            self.tail.extend_from_slice(&part[..fits]);
-            self.length += fits as u64;
-            part = &part[fits..];
-            if part.is_empty() {
-                return;
+    pub(super) fn append(&mut self, mut part: &[u8]) {
+        while !part.is_empty() {
+            let (fitting, rest) = part.split_at(part.len().min(BLOCK - self.tail.len()));
+            let needed = self.tail.len() + fitting.len();
+            if needed > self.tail.capacity() {
+                // Most files stay small.
+                let room = if self.blocks.is_empty() { needed.next_power_of_two() } else { BLOCK };
+                self.tail.reserve_exact(room - self.tail.len());
             }
-            self.seal();
-            self.has_filled = true;
-            let room = self.length.max(ROOM_MIN).max(part.len() as u64).min(BLOCK - self.length % BLOCK);
-            self.tail = BytesMut::with_capacity(offset(room));
+            self.tail.extend_from_slice(fitting);
+            if needed == BLOCK {
+                self.blocks.push(Block::new(std::mem::take(&mut self.tail).into()));
+            }
+            part = rest;
         }
     }
 
-    /// Gives up the block that was filled last, if another file has it.
-    pub(super) fn share(&mut self, recent: &RecentBlocks) {
-        if std::mem::take(&mut self.has_filled)
-            && let Some(last) = self.chunks.last_mut().filter(|last| last.bytes.len() as u64 == BLOCK)
-        {
-            recent.share(last);
+    /// Gives up its new blocks, if a file of this name on another disk has them.
+    pub(super) fn share(&mut self, name: &FileName, all: &SharedBlocks) {
+        if self.shared < self.blocks.len() {
+            all.share(name, &mut self.blocks, self.shared);
+            self.shared = self.blocks.len();
         }
-    }
-
-    fn end_of_blocks(&self) -> u64 {
-        self.blocks.len() as u64 * BLOCK
     }
 
     /// Compresses all but the end.
-    pub(super) fn compress(&mut self, recent: &RecentBlocks) {
-        while self.end_of_blocks() + BLOCK + PLAIN <= self.length {
-            let block = self.read(self.end_of_blocks(), BLOCK);
-            self.blocks.push(recent.compressed(block));
-            let gone = self.chunks.partition_point(|chunk| chunk.end() <= self.end_of_blocks());
-            self.chunks.drain(..gone);
+    pub(super) fn compress(&mut self, all: &SharedBlocks) {
+        while self.next_packed + PLAIN < self.blocks.len() {
+            let block = &self.blocks[self.next_packed];
+            all.pack(block);
+            self.next_packed += if block.is_packed() { 1 } else { 1 + SKIPPED };
         }
-    }
-
-    /// Reads from a position within the blocks.
-    fn decompress(&mut self, position: u64, end: u64) -> Bytes {
-        let (first, plain) = (position / BLOCK, self.end_of_blocks());
-        let blocks = &self.blocks[offset(first)..offset(end.min(plain).div_ceil(BLOCK))];
-        let mut bytes =
-            BytesMut::with_capacity(blocks.len() * offset(BLOCK) + offset(end.saturating_sub(plain)));
-        let mut decompressor = Decompressor::new().expect("there is memory for it");
-        for block in blocks {
-            let start = bytes.len();
-            bytes.resize(start + offset(BLOCK), 0);
-            decompressor
-                .decompress_to_buffer(block, &mut bytes[start..])
-                .expect("a block that was compressed here");
-        }
-        bytes.extend_from_slice(&self.read(plain, end.saturating_sub(plain)));
-        bytes.freeze().slice(offset(position - first * BLOCK)..offset(end - first * BLOCK))
     }
 
     /// Up to `length` bytes from `position`; fewer at the end.
     pub(super) fn read(&mut self, position: u64, length: u64) -> Bytes {
-        let end = position.saturating_add(length).min(self.length);
+        let end = position.saturating_add(length).min(self.length());
         if position >= end {
             return Bytes::new();
         }
-        if let Some(last) = self.last_read.as_ref().filter(|last| (last.start, last.end()) == (position, end))
+        let (position, end) = (offset(position), offset(end));
+        if let Some((start, bytes)) = &self.last_read
+            && (*start, bytes.len()) == (position, end - position)
         {
-            return last.bytes.clone();
+            return bytes.clone();
         }
-        let sealed = self.length - self.tail.len() as u64;
-        if position >= sealed {
-            // Followers read each batch as soon as it is there. To share it would make a chunk of every one.
-            let bytes = Bytes::copy_from_slice(&self.tail[offset(position - sealed)..offset(end - sealed)]);
-            return self.last_read.insert(Chunk { start: position, bytes }).bytes.clone();
-        }
+        let bytes = self.gather(position, end);
         let times = if self.repeated.0 == position { self.repeated.1.saturating_add(1) } else { 1 };
-        let bytes = if position < self.end_of_blocks() {
-            self.decompress(position, end)
-        } else {
-            self.join(position, end)
-        };
         self.repeated = (position, times);
-        if times >= OFTEN {
-            self.last_read = Some(Chunk { start: position, bytes: bytes.clone() });
+        if times >= OFTEN || self.size() - position <= 2 * BLOCK {
+            self.last_read = Some((position, bytes.clone()));
         }
         bytes
     }
 
-    /// Reads from a position within the chunks.
-    fn join(&self, position: u64, end: u64) -> Bytes {
-        let first = self.chunks.partition_point(|chunk| chunk.end() <= position);
-        let slice = |chunk: &Chunk| {
-            let from = position.max(chunk.start) - chunk.start;
-            let to = end.min(chunk.end()) - chunk.start;
-            chunk.bytes.slice(offset(from)..offset(to))
-        };
-        if end <= self.chunks[first].end() {
-            return slice(&self.chunks[first]);
+    /// A slice of a block, or a copy.
+    fn gather(&self, position: usize, end: usize) -> Bytes {
+        let (first, last) = (position / BLOCK, (end - 1) / BLOCK);
+        let within = |index: usize| position.saturating_sub(index * BLOCK)..(end - index * BLOCK).min(BLOCK);
+        if let Some(block) = self.blocks.get(first).filter(|_| first == last) {
+            return block.bytes().slice(within(first));
         }
-        let mut joined = BytesMut::with_capacity(offset(end - position));
-        for chunk in self.chunks[first..].iter().take_while(|chunk| chunk.start < end) {
-            joined.extend_from_slice(&slice(chunk));
-        }
-        let sealed = self.length - self.tail.len() as u64;
-        joined.extend_from_slice(&self.tail[..offset(end.saturating_sub(sealed))]);
-        joined.freeze()
-    }
-
-    /// Whether `other` has the same bytes. Blocks begin at the same positions in both, so equal ones need not be unpacked.
-    pub(super) fn equals(&mut self, other: &mut Content) -> bool {
-        if self.length != other.length {
-            return false;
-        }
-        let shared = self.blocks.iter().zip(&other.blocks).take_while(|(own, its)| own == its).count();
-        // Piece by piece: one of them may have compressed much more than the other, and a read within a piece copies nothing.
-        let mut position = shared as u64 * BLOCK;
-        while position < self.length {
-            let end = self.end_of_piece(position).min(other.end_of_piece(position));
-            if !are_equal(&self.read(position, end - position), &other.read(position, end - position)) {
-                return false;
+        let mut bytes = Vec::with_capacity(end - position);
+        for index in first..=last {
+            match self.blocks.get(index) {
+                Some(block) => bytes.extend_from_slice(&block.bytes()[within(index)]),
+                None => bytes.extend_from_slice(&self.tail[within(index)]),
             }
-            position = end;
         }
-        true
+        bytes.into()
     }
 
-    /// Where the block, the chunk or the tail ends that holds `position`.
-    fn end_of_piece(&self, position: u64) -> u64 {
-        if position < self.end_of_blocks() {
-            return (position / BLOCK + 1) * BLOCK;
-        }
-        let chunk = self.chunks.get(self.chunks.partition_point(|chunk| chunk.end() <= position));
-        chunk.map_or(self.length, Chunk::end)
+    /// Whether `other` has the same bytes.
+    pub(super) fn equals(&self, other: &Content) -> bool {
+        self.blocks.len() == other.blocks.len()
+            && self.tail == other.tail
+            && self.blocks.iter().zip(&other.blocks).all(|(own, its)| own.equals(its))
     }
 
     /// Cuts everything behind `length`.
     pub(super) fn truncate(&mut self, length: u64) {
-        if length >= self.length {
+        if length >= self.length() {
             return;
         }
-        self.seal();
-        if length < self.end_of_blocks() {
-            let start = length / BLOCK * BLOCK;
-            self.chunks = vec![Chunk { start, bytes: self.read(start, BLOCK) }];
-            self.blocks.truncate(offset(length / BLOCK));
+        let (whole, rest) = (offset(length) / BLOCK, offset(length) % BLOCK);
+        match self.blocks.get(whole) {
+            Some(block) => self.tail = block.bytes()[..rest].to_vec(),
+            None => self.tail.truncate(rest),
         }
-        let kept = self.chunks.partition_point(|chunk| chunk.start < length);
-        self.chunks.truncate(kept);
-        if let Some(last) = self.chunks.last_mut() {
-            let within = offset(length - last.start);
-            last.bytes.truncate(within);
-        }
-        self.length = length;
+        self.blocks.truncate(whole);
+        (self.shared, self.next_packed) = (self.shared.min(whole), self.next_packed.min(whole));
         self.last_read = None;
     }
 
     /// Everything from `position` on, as a sequence of its own.
     pub(super) fn split_off(&mut self, position: u64) -> Content {
         let mut cut = Content::default();
-        let rest = self.read(position, u64::MAX);
-        if !rest.is_empty() {
-            cut.length = rest.len() as u64;
-            cut.chunks.push(Chunk { start: 0, bytes: rest });
-        }
+        cut.append(&self.read(position, u64::MAX));
         self.truncate(position);
         cut
     }
 
     /// Adds everything of `other` at the end.
     pub(super) fn extend(&mut self, mut other: Content) {
-        self.append(other.read(0, u64::MAX));
+        self.append(&other.read(0, u64::MAX));
     }
 
     /// Makes `length` bytes from `position` zero, as far as they exist.
     pub(super) fn zero(&mut self, position: u64, length: u64) {
-        let end = position.saturating_add(length).min(self.length);
+        let end = position.saturating_add(length).min(self.length());
         if position < end {
             let rest = self.split_off(end);
             self.truncate(position);
-            self.append(Bytes::from(BytesMut::zeroed(offset(end - position))));
+            self.append(&vec![0; offset(end - position)]);
             self.extend(rest);
         }
     }
@@ -315,27 +166,13 @@ impl Content {
         let Some(byte) = self.read(position, 1).first().copied() else { return };
         let rest = self.split_off(position + 1);
         self.truncate(position);
-        self.append(Bytes::copy_from_slice(&[byte ^ (1 << (bit % 8))]));
+        self.append(&[byte ^ (1 << (bit % 8))]);
         self.extend(rest);
     }
-
-    fn seal(&mut self) {
-        self.last_read = None;
-        if !self.tail.is_empty() {
-            let bytes = self.tail.split().freeze();
-            let start = self.length - bytes.len() as u64;
-            self.chunks.push(Chunk { start, bytes });
-        }
-    }
-}
-
-/// Shared bytes need not be looked at.
-fn are_equal(one: &[u8], other: &[u8]) -> bool {
-    std::ptr::eq(one, other) || one == other
 }
 
 fn offset(within: u64) -> usize {
-    usize::try_from(within).expect("a chunk lies in memory")
+    usize::try_from(within).expect("a file lies in memory")
 }
 
 #[cfg(test)]
@@ -356,11 +193,11 @@ mod tests {
     fn step() -> impl Strategy<Value = Step> {
         prop_oneof![
             3 => prop::collection::vec(any::<u8>(), 0..3000).prop_map(Step::Append),
-            1 => (COPY_BELOW..COPY_BELOW + 3).prop_map(|size| Step::Append(vec![7; size])),
-            1 => (0u64..20_000).prop_map(Step::Truncate),
-            3 => (0u64..20_000, 0u64..9000).prop_map(|(position, length)| Step::Read(position, length)),
-            1 => (0u64..20_000, 0u64..9000).prop_map(|(position, length)| Step::Zero(position, length)),
-            1 => (0u64..20_000, 0u8..8).prop_map(|(position, bit)| Step::Flip(position, bit)),
+            1 => (BLOCK - 1..BLOCK + 2).prop_map(|size| Step::Append(vec![7; size])),
+            1 => (0u64..100_000).prop_map(Step::Truncate),
+            3 => (0u64..100_000, 0u64..40_000).prop_map(|(position, length)| Step::Read(position, length)),
+            1 => (0u64..100_000, 0u64..40_000).prop_map(|(position, length)| Step::Zero(position, length)),
+            1 => (0u64..100_000, 0u8..8).prop_map(|(position, bit)| Step::Flip(position, bit)),
         ]
     }
 
@@ -373,7 +210,7 @@ mod tests {
                 match step {
                     Step::Append(bytes) => {
                         model.extend_from_slice(&bytes);
-                        content.append(Bytes::from(bytes));
+                        content.append(&bytes);
                     }
                     Step::Truncate(length) => {
                         model.truncate(usize::try_from(length).expect("small"));
@@ -402,113 +239,116 @@ mod tests {
         }
     }
 
+    const BLOCK_BYTES: u64 = BLOCK as u64;
+
+    fn compressible(blocks: usize) -> Bytes {
+        (0..blocks * BLOCK).map(|at| (at / 999).to_le_bytes()[0]).collect()
+    }
+
+    /// A file as a disk writes it.
+    fn written(bytes: &[u8], size: usize, all: &SharedBlocks) -> Content {
+        let mut content = Content::default();
+        for part in bytes.chunks(size) {
+            content.append(part);
+            content.share(&"orders-0/0.log".into(), all);
+            content.compress(all);
+            assert_eq!(content.read(content.length() - part.len() as u64, u64::MAX), part);
+        }
+        content
+    }
+
+    fn packed(content: &Content) -> usize {
+        content.blocks.iter().filter(|block| block.is_packed()).count()
+    }
+
     #[test]
     fn readers_of_the_same_bytes_share_them_until_they_change() {
         let mut content = Content::default();
-        content.append(Bytes::from_static(b"one"));
+        content.append(b"one");
         let first = content.read(0, 3);
         assert_eq!(content.read(0, 3).as_ptr(), first.as_ptr());
         content.truncate(0);
-        content.append(Bytes::from_static(b"two"));
+        content.append(b"two");
         assert_eq!(content.read(0, 3), "two");
     }
 
     #[test]
-    fn a_read_within_a_large_part_is_a_slice_of_it() {
-        let part = Bytes::from(vec![7; COPY_BELOW]);
+    fn a_read_within_a_block_is_a_slice_of_it() {
         let mut content = Content::default();
-        content.append(Bytes::from_static(b"small"));
-        content.append(part.clone());
-        let read = content.read(105, 1000);
-        assert_eq!(read.as_ptr(), part[100..].as_ptr());
+        content.append(&compressible(4));
+        assert_eq!(content.read(105, 1000).as_ptr(), content.blocks[0].bytes()[105..].as_ptr());
     }
 
     #[test]
     fn files_are_equal_by_their_bytes_however_they_were_written() {
-        let bytes: Bytes = (0..PLAIN + 5 * BLOCK).map(|at| (at / 9).to_le_bytes()[0]).collect();
-        let (mut whole, mut pieces) = (Content::default(), Content::default());
-        whole.append(bytes.clone());
-        bytes.chunks(1_000).for_each(|piece| pieces.append(Bytes::copy_from_slice(piece)));
-        pieces.append(bytes);
-        pieces.compress(&RecentBlocks::default());
-        assert!(!whole.equals(&mut pieces));
+        let bytes = compressible(PLAIN + 6).slice(7..);
+        let mut whole = Content::default();
+        whole.append(&bytes);
+        let mut pieces = written(&bytes.repeat(2), 1_000, &SharedBlocks::default());
+        assert!(!whole.equals(&pieces));
         pieces.truncate(whole.length());
-        assert!(whole.blocks.is_empty() && whole.equals(&mut pieces));
-        whole.compress(&RecentBlocks::default());
-        assert!(whole.blocks.len() < pieces.blocks.len() && whole.equals(&mut pieces));
-        for position in [0, 5 * BLOCK - 1, 5 * BLOCK, whole.length() - 1] {
+        assert!(packed(&whole) == 0 && whole.equals(&pieces));
+        whole.compress(&SharedBlocks::default());
+        assert!(packed(&whole) == 5 && packed(&pieces) > 5 && whole.equals(&pieces));
+        for position in [0, 5 * BLOCK_BYTES - 1, 5 * BLOCK_BYTES, whole.length() - 1] {
             let mut other = pieces.clone();
             other.flip(position, 0);
-            assert!(!whole.equals(&mut other) && !other.equals(&mut whole), "at {position}");
+            assert!(!whole.equals(&other) && !other.equals(&whole), "at {position}");
         }
     }
 
     #[test]
-    fn files_share_equal_blocks_and_a_change_of_one_leaves_the_other_alone() {
-        let bytes: Bytes = (0..PLAIN + 3 * BLOCK).map(|at| (at / 999).to_le_bytes()[0]).collect();
-        let recent = RecentBlocks::default();
-        let [mut one, mut other] = [(); 2].map(|()| {
-            let mut content = Content::default();
-            content.append(bytes.clone());
-            content.compress(&recent);
-            content
-        });
+    fn a_file_that_is_written_later_shares_all_blocks_and_a_change_of_one_leaves_the_other_alone() {
+        let (bytes, all) = (compressible(PLAIN + 90), SharedBlocks::default());
+        let (mut one, mut other) = (written(&bytes, 700, &all), written(&bytes, 50_001, &all));
         let shared = one.blocks.iter().zip(&other.blocks).filter(|(own, its)| Rc::ptr_eq(own, its));
-        assert_eq!(shared.count(), 3);
-        one.flip(BLOCK, 0);
-        one.compress(&recent);
-        assert!(one.read(0, u64::MAX) != bytes && other.read(0, u64::MAX) == bytes);
+        assert_eq!((shared.count(), packed(&one)), (PLAIN + 90, 90));
+        one.flip(3 * BLOCK_BYTES - 1, 0);
+        assert!(!one.equals(&other) && other.read(0, u64::MAX) == bytes);
+        let rotten = one.read(0, u64::MAX);
+        assert!(rotten != bytes);
+        assert!(written(&rotten, 700, &all).read(0, u64::MAX) == rotten, "a copy keeps its rot");
     }
 
     #[test]
-    fn files_share_plain_blocks_however_they_were_written_and_read() {
-        let bytes: Bytes = (0..5 * BLOCK).map(|at| (at / 999).to_le_bytes()[0]).collect();
-        let recent = RecentBlocks::default();
-        let written = |bytes: &Bytes, size: usize| {
-            let mut content = Content::default();
-            for part in bytes.chunks(size) {
-                content.append(bytes.slice_ref(part));
-                content.share(&recent);
-                assert_eq!(content.read(content.length() - part.len() as u64, u64::MAX), part);
-            }
-            content
-        };
-        let (mut one, mut other) = (written(&bytes, 700), written(&bytes, 3_001));
-        assert_eq!(one.read(2 * BLOCK, BLOCK).as_ptr(), other.read(2 * BLOCK, BLOCK).as_ptr());
-        one.flip(3 * BLOCK - 1, 0);
-        assert!(!one.equals(&mut other) && other.read(0, u64::MAX) == bytes);
-        let rotten = one.read(0, u64::MAX);
-        assert!(written(&rotten, 700).read(0, u64::MAX) == rotten, "a copy keeps its rot");
+    fn compression_goes_on_after_bytes_that_cannot_be_compressed() {
+        let mut rng = tribunal_engine::rng::Rng::from_seed(1);
+        let mut bytes: Vec<u8> = (0..BLOCK / 8).flat_map(|_| rng.next_u64().to_le_bytes()).collect();
+        bytes.extend(compressible(SKIPPED + 4 + PLAIN));
+        let mut content = written(&bytes, 9_000, &SharedBlocks::default());
+        assert!(packed(&content) == 4 && content.read(0, u64::MAX) == bytes);
     }
 
     #[test]
     fn a_file_that_is_compressed_in_part_reads_like_any_other() {
         let mut rng = tribunal_engine::rng::Rng::from_seed(1);
-        let (mut content, mut model, mut most_blocks) = (Content::default(), Vec::new(), 0);
+        let (mut content, mut model, mut most_packed) = (Content::default(), Vec::new(), 0);
+        let all = SharedBlocks::default();
         for step in 0..2_000_u64 {
             let near = rng.below(content.length() + 1);
-            let place = if rng.chance(0.5) { near } else { near / BLOCK * BLOCK };
+            let place = if rng.chance(0.5) { near } else { near / BLOCK_BYTES * BLOCK_BYTES };
             if rng.chance(0.02) {
                 content.truncate(place);
                 model.truncate(offset(place));
             }
             let part: Vec<u8> =
-                (0..rng.below(BLOCK + 9)).map(|at| (step + at / 7).to_le_bytes()[0]).collect();
+                (0..rng.below(BLOCK_BYTES + 9)).map(|at| (step + at / 7).to_le_bytes()[0]).collect();
             model.extend_from_slice(&part);
-            content.append(part.into());
-            content.compress(&RecentBlocks::default());
-            let length = rng.below(3 * BLOCK);
+            content.append(&part);
+            content.share(&"orders-0/0.log".into(), &all);
+            content.compress(&all);
+            let length = rng.below(3 * BLOCK_BYTES);
             let end = offset(place + length).min(model.len());
             assert!(content.read(place, length) == model[offset(place)..end], "step {step}");
-            most_blocks = most_blocks.max(content.blocks.len());
+            most_packed = most_packed.max(packed(&content));
         }
-        assert!(content.read(0, u64::MAX) == model && most_blocks > 20);
+        assert!(content.read(0, u64::MAX) == model && most_packed > 20);
     }
 
     #[test]
     fn what_is_read_again_and_again_is_kept_until_it_changes() {
         let mut content = Content::default();
-        (0..2).for_each(|_| content.append(Bytes::from(vec![0; COPY_BELOW])));
+        content.append(&vec![0; 3 * BLOCK]);
         let reads: Vec<Bytes> = (0..=OFTEN).map(|_| content.read(0, u64::MAX)).collect();
         let is_shared = |two: &[Bytes]| two[0].as_ptr() == two[1].as_ptr();
         assert!(!is_shared(&reads) && is_shared(&reads[reads.len() - 2..]));

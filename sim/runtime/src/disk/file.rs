@@ -42,7 +42,7 @@ pub(super) struct File {
 
 impl File {
     /// A file whose content and name are durable.
-    pub(super) fn durable(content: Bytes) -> Self {
+    pub(super) fn durable(content: &[u8]) -> Self {
         let mut seen = Content::default();
         seen.append(content);
         File { synced: seen.length(), seen, named: true, ..File::default() }
@@ -71,7 +71,7 @@ impl File {
         self.length() - self.synced
     }
 
-    pub(super) fn append(&mut self, part: Bytes) {
+    pub(super) fn append(&mut self, part: &[u8]) {
         self.seen.append(part);
     }
 
@@ -149,7 +149,7 @@ impl File {
     }
 
     /// New content that a reader sees and the platter has not: a power loss may bring back what was durable before.
-    pub(super) fn replaced(self, content: Bytes, now: u64) -> Self {
+    pub(super) fn replaced(self, content: &[u8], now: u64) -> Self {
         let mut old = self;
         old.truncate_at(0, now);
         old.append(content);
@@ -185,11 +185,11 @@ mod tests {
 
     #[test]
     fn a_truncation_keeps_the_durable_end_until_a_sync() {
-        let mut file = File::durable(Bytes::from_static(b"0123456789"));
-        file.append(Bytes::from_static(b"unsynced"));
+        let mut file = File::durable(b"0123456789");
+        file.append(b"unsynced");
         file.truncate(6);
         file.truncate(4);
-        file.append(Bytes::from_static(b"ab"));
+        file.append(b"ab");
         assert_eq!(file.read(0, 100), Bytes::from_static(b"0123ab"));
         assert_eq!(file.cut.read(0, 100), Bytes::from_static(b"456789"));
         assert_eq!(file.unsynced(), 2);
@@ -204,7 +204,7 @@ mod tests {
             let mut file = File::default();
             for (second, part) in [(1, &b"ab"[..]), (20, b"cd"), (34, b"ef")] {
                 file.is_written(second * SECOND);
-                file.append(Bytes::from_static(part));
+                file.append(part);
             }
             file
         };
@@ -227,8 +227,8 @@ mod tests {
 
     #[test]
     fn a_failed_sync_makes_pages_clean_that_the_platter_never_gets() {
-        let mut file = File::durable(Bytes::from_static(b"durable"));
-        file.append(Bytes::from_static(b"lost"));
+        let mut file = File::durable(b"durable");
+        file.append(b"lost");
         file.sync_failed(11, 0);
         assert_eq!((file.unsynced(), file.read(0, 100)), (0, Bytes::from_static(b"durablelost")));
         file.sync(11);
@@ -240,9 +240,9 @@ mod tests {
     fn a_lost_page_reads_as_zeros_before_what_a_later_sync_wrote() {
         let mut file = File::default();
         let page = usize::try_from(PAGE).expect("a small number");
-        file.append(Bytes::from(vec![1; page]));
+        file.append(&vec![1; page]);
         file.sync_failed(PAGE, 0);
-        file.append(Bytes::from_static(b"later"));
+        file.append(b"later");
         file.sync(PAGE + 5);
         file.lose_gone();
         assert_eq!(file.read(0, PAGE), Bytes::from(vec![0; page]));
@@ -252,9 +252,9 @@ mod tests {
     #[test]
     fn a_page_that_is_written_again_is_written_whole() {
         let mut file = File::default();
-        file.append(Bytes::from_static(b"first"));
+        file.append(b"first");
         file.sync_failed(5, 0);
-        file.append(Bytes::from_static(b"second"));
+        file.append(b"second");
         file.sync(11);
         file.lose_gone();
         assert_eq!(file.read(0, 100), Bytes::from_static(b"firstsecond"));
@@ -262,8 +262,8 @@ mod tests {
 
     #[test]
     fn a_truncation_into_lost_pages_leaves_nothing_of_them_to_come_back() {
-        let mut file = File::durable(Bytes::from_static(b"0123456789"));
-        file.append(Bytes::from_static(b"lost"));
+        let mut file = File::durable(b"0123456789");
+        file.append(b"lost");
         file.sync_failed(14, 0);
         file.truncate(4);
         assert_eq!(file.cut.read(0, 100), Bytes::from_static(b"456789"));

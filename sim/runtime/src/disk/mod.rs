@@ -27,6 +27,7 @@
 //!
 //! What can be wrong with a disk for a time is in `fault`; [`DiskState::corrupt`] is for good.
 
+mod block;
 mod content;
 mod fault;
 mod file;
@@ -41,14 +42,15 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Poll, Waker};
 
+pub(super) use block::SharedBlocks;
 use bytes::Bytes;
-pub(super) use content::RecentBlocks;
 pub use fault::{DiskFault, DiskFaultId, DiskScope};
 use fault::{Fate, Faults};
 use file::File;
 pub use power_loss::PowerLoss;
 pub use report::{Loss, Promise};
 use tribunal_engine::id::TopicName;
+use tribunal_engine::indexed::IndexedMap;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::storage::{Disk, DiskDone, DiskError, DiskOp, DiskOutcome, FileName};
 use tribunal_engine::time::Duration;
@@ -92,10 +94,10 @@ pub(super) struct DiskState {
     /// The time, as far as the disk was told.
     now: u64,
     settings: DiskSettings,
-    files: BTreeMap<FileName, File>,
+    files: IndexedMap<FileName, File>,
     /// Bytes so far.
     appended: u64,
-    recent: RecentBlocks,
+    blocks: SharedBlocks,
     busy_until: u64,
     /// Nanoseconds of work that the device was given.
     pub(crate) busy: u64,
@@ -107,14 +109,14 @@ pub(super) struct DiskState {
 }
 
 impl DiskState {
-    pub(super) fn new(settings: DiskSettings, rng: Rng, recent: RecentBlocks) -> Self {
+    pub(super) fn new(settings: DiskSettings, rng: Rng, blocks: SharedBlocks) -> Self {
         let faults = Faults::new(rng.fork("fault"));
         DiskState {
             now: 0,
             settings,
-            files: BTreeMap::new(),
+            files: IndexedMap::new(),
             appended: 0,
-            recent,
+            blocks,
             busy_until: 0,
             busy: 0,
             dirty: Dirty::unlimited(),
@@ -235,7 +237,7 @@ impl DiskState {
         match (op, fate) {
             (DiskOp::Append { file, parts }, fate) => {
                 let is_sound = !self.faults.spoils_syncs(&file);
-                let content = self.files.entry(file).or_default();
+                let content = self.files.get_or_default(&file);
                 if is_sound {
                     content.write_back(self.now, self.dirty.limit);
                 }
@@ -243,18 +245,18 @@ impl DiskState {
                 if let Fate::Full(mut fits) = fate {
                     for part in parts {
                         let length = fits.min(part.len() as u64);
-                        content.append(part.slice(..usize::try_from(length).unwrap_or(part.len())));
+                        content.append(&part[..usize::try_from(length).unwrap_or(part.len())]);
                         fits -= length;
                     }
                     return Err(DiskError::Full);
                 }
                 for part in parts {
                     self.appended += part.len() as u64;
-                    content.append(part);
+                    content.append(&part);
                 }
-                content.seen.share(&self.recent);
+                content.seen.share(&file, &self.blocks);
                 if self.appended > PLAIN_BYTES_MAX {
-                    content.seen.compress(&self.recent);
+                    content.seen.compress(&self.blocks);
                 }
             }
             (DiskOp::Read { .. } | DiskOp::ReadToSend { .. }, Fate::Error) => return Err(DiskError::Io),
@@ -279,12 +281,12 @@ impl DiskState {
             (DiskOp::Replace { file, content }, Fate::Lie) => {
                 let old = self.files.remove(&file).unwrap_or_default();
                 self.faults.freed(&file, old.length());
-                self.files.insert(file, old.replaced(content, self.now));
+                self.files.insert(file, old.replaced(&content, self.now));
             }
             (DiskOp::Replace { file, content }, Fate::Normal) => {
                 let old = self.files.get(&file).map_or(0, File::length);
                 self.faults.freed(&file, old);
-                self.files.insert(file, File::durable(content));
+                self.files.insert(file, File::durable(&content));
             }
             (DiskOp::Sync { file }, fate) => {
                 let content = self.files.get_mut(&file).ok_or(DiskError::NotFound)?;
@@ -392,8 +394,8 @@ impl DiskState {
     /// Names and lengths of the files of `directory`, sorted.
     pub(super) fn list(&self, directory: &str) -> Vec<(String, u64)> {
         let first = FileName { directory: Arc::from(directory), name: Arc::from("") };
-        let files = self.files.range(first..).take_while(|(name, _)| &*name.directory == directory);
-        files.map(|(name, file)| (name.name.to_string(), file.length())).collect()
+        let files = self.files.keys_in(first..).take_while(|name| &*name.directory == directory);
+        files.map(|name| (name.name.to_string(), self.length(name))).collect()
     }
 
     /// Directories that hold a file, sorted.
@@ -424,9 +426,9 @@ impl DiskState {
     }
 
     /// Whether both disks have `file`, and readers see the same in it.
-    pub(super) fn has_same(&mut self, other: &mut DiskState, file: &FileName) -> bool {
-        let both = self.files.get_mut(file).zip(other.files.get_mut(file));
-        both.is_some_and(|(own, other)| own.seen.equals(&mut other.seen))
+    pub(super) fn has_same(&self, other: &DiskState, file: &FileName) -> bool {
+        let both = self.files.get(file).zip(other.files.get(file));
+        both.is_some_and(|(own, other)| own.seen.equals(&other.seen))
     }
 }
 

@@ -11,7 +11,6 @@
 //! are always kept, unless the sync failed or lied: bytes that a failed sync left behind read as zeros, or the file
 //! ends before them.
 
-use bytes::{Bytes, BytesMut};
 use tribunal_engine::rng::Rng;
 
 use super::content::Content;
@@ -79,8 +78,8 @@ fn lose_pages(start: u64, written: &mut Content, rng: &mut Rng) -> Content {
         let end = page_end.min(length);
         if rng.chance(0.5) {
             let hole = usize::try_from(position - left.length()).expect("a file lies in memory");
-            left.append(Bytes::from(BytesMut::zeroed(hole)));
-            left.append(written.read(position, end - position));
+            left.append(&vec![0; hole]);
+            left.append(&written.read(position, end - position));
         }
         position = end;
     }
@@ -89,13 +88,14 @@ fn lose_pages(start: u64, written: &mut Content, rng: &mut Rng) -> Content {
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
     use proptest::prelude::{any, prop_assert, proptest};
 
     use super::*;
 
     fn written(synced: usize, unsynced: usize) -> File {
-        let mut file = File::durable(Bytes::from(vec![1; synced]));
-        file.append(Bytes::from(vec![2; unsynced]));
+        let mut file = File::durable(&vec![1; synced]);
+        file.append(&vec![2; unsynced]);
         file
     }
 
@@ -106,7 +106,7 @@ mod tests {
     #[test]
     fn keep_all_keeps_all() {
         let mut file = File::default();
-        file.append(Bytes::from_static(b"never synced"));
+        file.append(b"never synced");
         assert_eq!(after(file, PowerLoss::KeepAll, 1), Some(Bytes::from_static(b"never synced")));
     }
 
@@ -114,7 +114,7 @@ mod tests {
     fn lose_unsynced_leaves_the_synced_prefix_and_no_unsynced_name() {
         assert_eq!(after(written(5, 9), PowerLoss::LoseUnsynced, 1), Some(Bytes::from(vec![1; 5])));
         let mut file = File::default();
-        file.append(Bytes::from_static(b"never synced"));
+        file.append(b"never synced");
         assert_eq!(after(file, PowerLoss::LoseUnsynced, 1), None);
     }
 
@@ -122,7 +122,7 @@ mod tests {
     fn lose_unsynced_undoes_a_truncation() {
         let mut file = written(8, 0);
         file.truncate(3);
-        file.append(Bytes::from_static(b"new"));
+        file.append(b"new");
         assert_eq!(after(file, PowerLoss::LoseUnsynced, 1), Some(Bytes::from(vec![1; 8])));
     }
 

@@ -3,7 +3,7 @@
 use super::*;
 
 fn disk(settings: DiskSettings) -> DiskState {
-    DiskState::new(settings, Rng::from_seed(1), RecentBlocks::default())
+    DiskState::new(settings, Rng::from_seed(1), SharedBlocks::default())
 }
 
 fn file() -> FileName {

@@ -57,13 +57,11 @@ impl Network {
         Poll::Ready(taken)
     }
 
-    /// The same without a copy, if the socket is empty and has room for all of `buffer`.
-    pub(crate) fn take_whole(&self, flow: &Rc<Flow>, buffer: &mut BytesMut) -> bool {
-        let is_taken = flow.take_whole(buffer, &self.spares);
-        if is_taken {
-            self.note_written(flow);
-        }
-        is_taken
+    /// The same without a copy.
+    pub(crate) fn take(&self, flow: &Rc<Flow>, context: &Context<'_>, buffer: &mut BytesMut) -> Poll<usize> {
+        let taken = ready!(flow.take(context, buffer, &self.spares));
+        self.note_written(flow);
+        Poll::Ready(taken)
     }
 
     fn note_written(&self, flow: &Rc<Flow>) {

@@ -190,7 +190,7 @@ impl GroupSample {
     /// The partition of `__consumer_offsets` that holds the group has no leader.
     pub(crate) fn has_no_coordinator(&mut self, from: u64, until: u64) {
         let home = PartitionIndex(0);
-        self.sample.view.groups.entry(GROUP.to_owned()).or_default().home = Some(home);
+        self.sample.view.groups.get_or_default(GROUP).home = Some(home);
         let partition = TopicPartition::new("__consumer_offsets", home.0);
         self.sample.view.leaderless.push(Leaderless { partition, from: at(from), until: Some(at(until)) });
     }

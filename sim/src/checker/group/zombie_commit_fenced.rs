@@ -37,7 +37,7 @@ impl Checker for ZombieCommitFenced {
                 || group.table.group.as_ref().is_some_and(|it| it.is_mixed);
             for commit in view.commits.iter().filter(|commit| !commit.member.is_empty()) {
                 checked += 1;
-                let gone = absent.get(commit.member.as_str()).is_some_and(|left| *left < commit.at);
+                let gone = absent.get(&*commit.member).is_some_and(|left| *left < commit.at);
                 let counts =
                     commit.epoch == commit.current_epoch || may_lag && commit.epoch < commit.current_epoch;
                 if commit.fenced || !counts {

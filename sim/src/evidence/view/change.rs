@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
+use std::sync::Arc;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::BatchId;
@@ -26,7 +27,7 @@ pub struct Acknowledgement {
     /// For which acks.
     pub acks: Acks,
     /// With which committed ISR, as the leader knew it.
-    pub isr: Vec<NodeId>,
+    pub isr: Arc<[NodeId]>,
 }
 
 /// A batch that a replica took into its log.

@@ -5,11 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
 
 use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::indexed::IndexedMap;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
@@ -56,6 +58,8 @@ pub struct GroupView {
     stored_epoch: Option<i32>,
     /// Every commit a coordinator took, one entry a partition, in the order of the log.
     pub commits: Vec<AcceptedCommit>,
+    /// One copy of each member id in them.
+    committers: IndexedMap<String, Arc<str>>,
     /// Offsets that were dropped because they were too old.
     pub expirations: Vec<Expiration>,
     /// When a coordinator took it over without members, and may have found no offsets. Its predecessor reports an expiry only once that
@@ -64,11 +68,11 @@ pub struct GroupView {
     /// When a coordinator found nothing of it, although no removal of its members was reported. That also waits for its commit.
     pub vanished: Vec<Instant>,
     /// The topics of its subscription.
-    topics: BTreeSet<TopicName>,
+    pub(super) topics: BTreeSet<TopicName>,
     /// [`GroupView::lag`], kept up to date: a trigger asks for it after every append.
     lag: u64,
     /// The committed offsets now.
-    pub committed: BTreeMap<TopicPartition, Offset>,
+    pub committed: IndexedMap<TopicPartition, Offset>,
 }
 
 /// A rebalance.
@@ -129,7 +133,7 @@ pub struct AcceptedCommit {
     /// The position.
     pub offset: Offset,
     /// Who sent it; empty for a client outside the group.
-    pub member: String,
+    pub member: Arc<str>,
     /// The generation or member epoch it was sent with.
     pub epoch: i32,
     /// The one that was right.
@@ -178,7 +182,7 @@ fn lag_behind(position: Offset, end: Offset) -> u64 {
 
 impl GroupView {
     /// The groups of a plan, by id; nothing is known of them yet.
-    pub(super) fn all(plan: &Plan) -> BTreeMap<String, GroupView> {
+    pub(super) fn all(plan: &Plan) -> IndexedMap<String, GroupView> {
         let of = |client: Client<'_>| {
             let (group, (config, _), names) = (client.group()?, client.consumer()?, client.inputs());
             let topics = plan.topics.iter().filter(|topic| names.contains(&&topic.name));
@@ -203,7 +207,7 @@ impl GroupView {
     /// Records below the high watermarks that the group has not committed. What a group that begins at the end has not
     /// committed anything of does not count.
     #[must_use]
-    pub fn lag(&self, partitions: &BTreeMap<TopicPartition, PartitionView>) -> u64 {
+    pub fn lag(&self, partitions: &IndexedMap<TopicPartition, PartitionView>) -> u64 {
         self.lag_of(&self.partitions, partitions)
     }
 
@@ -212,7 +216,7 @@ impl GroupView {
         self.lag
     }
 
-    fn lag_of(&self, names: &[TopicPartition], all: &BTreeMap<TopicPartition, PartitionView>) -> u64 {
+    fn lag_of(&self, names: &[TopicPartition], all: &IndexedMap<TopicPartition, PartitionView>) -> u64 {
         let of = |name| Some(lag_behind(self.position(name)?, all.get(name)?.readable_end()));
         names.iter().filter_map(of).sum()
     }
@@ -243,7 +247,7 @@ impl GroupView {
         at: Instant,
         node: Option<NodeId>,
         event: &Event,
-        all: &BTreeMap<TopicPartition, PartitionView>,
+        all: &IndexedMap<TopicPartition, PartitionView>,
     ) {
         let moved = match event {
             Event::OffsetCommitted { partition, .. } => std::slice::from_ref(partition),
@@ -428,15 +432,23 @@ impl GroupView {
             }
             Event::OffsetCommitted { partition, offset, member, epoch, current_epoch, fenced, .. } => {
                 self.committed.insert(partition.clone(), *offset);
-                self.commits.push(AcceptedCommit {
+                let member =
+                    self.committers.get_or_insert_with(member.as_str(), || member.as_str().into()).clone();
+                let commit = AcceptedCommit {
                     at,
-                    partition: partition.clone(),
+                    // The name in each event is a copy of its own.
+                    partition: self
+                        .committed
+                        .get_key_value(partition)
+                        .map_or(partition, |(known, _)| known)
+                        .clone(),
                     offset: *offset,
-                    member: member.clone(),
+                    member,
                     epoch: *epoch,
                     current_epoch: *current_epoch,
                     fenced: *fenced,
-                });
+                };
+                crate::evidence::list::keep(&mut self.commits, commit);
             }
             Event::OffsetsExpired { partitions, .. } => {
                 self.committed.retain(|partition, _| !partitions.contains(partition));

@@ -28,7 +28,8 @@ pub use replica::ReplicaView;
 pub(crate) use replica::holds;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{Event, QuorumRole};
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::indexed::IndexedMap;
 use tribunal_engine::log::{OWNER_FILE, directory_of};
 use tribunal_engine::storage::FileName;
 use tribunal_engine::time::Instant;
@@ -85,7 +86,7 @@ pub struct ClusterView {
     /// The partitions that were added during the run, and when.
     pub added_partitions: BTreeMap<TopicPartition, Instant>,
     /// The partitions of the scenario.
-    pub partitions: BTreeMap<TopicPartition, PartitionView>,
+    pub partitions: IndexedMap<TopicPartition, PartitionView>,
     /// Who leads each partition of the brokers' own topics (`__consumer_offsets`), as the controller has it. Little
     /// else is kept of them: guarantees are about the topics of the scenario.
     pub internal_leaders: BTreeMap<TopicPartition, Option<NodeId>>,
@@ -100,7 +101,9 @@ pub struct ClusterView {
     /// The voters of the metadata quorum.
     pub voters: BTreeMap<NodeId, VoterView>,
     /// The consumer groups, by id.
-    pub groups: BTreeMap<String, GroupView>,
+    pub groups: IndexedMap<String, GroupView>,
+    /// The ids of the scenario's groups that read each topic.
+    subscribers: IndexedMap<TopicName, Vec<String>>,
     /// When a partition of `__consumer_offsets` got or lost its coordinator, by time.
     pub coordinator_moves: Vec<Instant>,
     /// What a person may ask about, in order: everything but appends, acknowledgements, high watermarks and commits of
@@ -117,6 +120,9 @@ impl ClusterView {
     #[must_use]
     pub fn of(plan: &Plan) -> ClusterView {
         let mut view = ClusterView { groups: GroupView::all(plan), ..ClusterView::default() };
+        for (id, group) in &view.groups {
+            group.topics.iter().for_each(|topic| view.subscribers.get_or_default(topic).push(id.clone()));
+        }
         for topic in &plan.topics {
             for index in 0..topic.partitions {
                 let partition = PartitionView::new(topic.config.min_insync_replicas);

@@ -9,6 +9,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::{Acknowledgement, Append, Cut, Deletion, HighWatermarkMove, MissingStart, ReplicaView, holds};
+use crate::evidence::list::keep;
 
 /// What the controller has committed about a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -182,7 +183,7 @@ impl PartitionView {
         let leader = self.legitimate_leader().map(|(_, leader)| leader.end());
         let end = known.max(told).min(leader.unwrap_or(told.max(known)));
         if end != known {
-            self.readable.push((at, end));
+            keep(&mut self.readable, (at, end));
         }
     }
 
@@ -263,7 +264,9 @@ impl PartitionView {
         let high_watermark = leader.high_watermark;
         let from = leader.batches_before(self.true_high_watermark);
         let fresh = self.replicas[&broker].log.iter().skip(from);
-        self.committed_log.extend(fresh.take_while(|batch| batch.last < high_watermark));
+        fresh
+            .take_while(|batch| batch.last < high_watermark)
+            .for_each(|batch| keep(&mut self.committed_log, *batch));
         self.true_high_watermark = high_watermark;
     }
 }

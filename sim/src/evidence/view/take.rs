@@ -13,6 +13,7 @@ use super::{
     GroupView, HighWatermarkMove, Leaderless, MissingStart, PartitionView, ReplicaView,
     UncleanOffsetsElection, VoterView, group, is_internal, partition_of,
 };
+use crate::evidence::list::keep;
 
 impl ClusterView {
     /// Takes where a log begins that was just read back. No event tells that.
@@ -139,7 +140,7 @@ impl ClusterView {
             leader.is_some() && group.coordinator == leader && node != leader
         };
         if let Some(group) = group::group_of(event) {
-            let group = self.groups.entry(group.to_owned()).or_default();
+            let group = self.groups.get_or_default(group);
             if !(matches!(event, Event::GroupLoaded { .. }) && is_late(group)) {
                 group.take(at, node, event, &self.partitions);
             }
@@ -176,16 +177,11 @@ impl ClusterView {
             | Event::BatchDamaged { .. }
             | Event::ForeignSetAside { .. } => {}
             Event::Acknowledged { base, last, epoch, acks, isr, .. } => {
-                let (base, last, epoch, acks, isr) = (*base, *last, *epoch, *acks, isr.clone());
-                partition.acknowledgements.push(Acknowledgement {
-                    at,
-                    broker: node,
-                    base,
-                    last,
-                    epoch,
-                    acks,
-                    isr,
-                });
+                let before = partition.acknowledgements.last().filter(|before| *before.isr == **isr);
+                let isr = before.map_or_else(|| isr.as_slice().into(), |before| before.isr.clone());
+                let (base, last, epoch, acks) = (*base, *last, *epoch, *acks);
+                let given = Acknowledgement { at, broker: node, base, last, epoch, acks, isr };
+                keep(&mut partition.acknowledgements, given);
             }
             Event::RecoveryCut { at: start, reason: Event::MISSING_START, .. } => {
                 note_missing_start(partition, at, node, *start);
@@ -236,10 +232,10 @@ impl ClusterView {
             _ => {
                 match event {
                     Event::Appended { batch, .. } => {
-                        partition.appends.push(Append { at, broker: node, batch: *batch });
+                        keep(&mut partition.appends, Append { at, broker: node, batch: *batch });
                     }
                     Event::HighWatermark { high_watermark: to, .. } => {
-                        partition.high_watermarks.push(HighWatermarkMove { at, broker: node, to: *to });
+                        keep(&mut partition.high_watermarks, HighWatermarkMove { at, broker: node, to: *to });
                     }
                     _ => {}
                 }
@@ -263,7 +259,9 @@ impl ClusterView {
         }
         let after = partition.readable_end();
         if after != before {
-            self.groups.values_mut().for_each(|group| group.end_moved(name, before, after));
+            for id in self.subscribers.get(&name.topic).into_iter().flatten() {
+                self.groups.get_mut(id).into_iter().for_each(|group| group.end_moved(name, before, after));
+            }
         }
     }
 }
@@ -272,7 +270,7 @@ fn take_replica_event(replica: &mut ReplicaView, event: &Event) {
     match event {
         Event::BecameLeader { epoch, .. } => replica.leads = Some(*epoch),
         Event::BecameFollower { .. } | Event::StorageFailed { .. } => replica.leads = None,
-        Event::Appended { batch, .. } => replica.log.push(*batch),
+        Event::Appended { batch, .. } => keep(&mut replica.log, *batch),
         Event::HighWatermark { high_watermark, .. } => replica.high_watermark = *high_watermark,
         _ => {}
     }

@@ -202,7 +202,7 @@ fn course(lost: &Lost<'_>, trace: &Trace<'_>, cause: LossCause) -> String {
             brokers(&trace.held_by)
         ),
         LossCause::AcknowledgedTooEarly => {
-            let isr = trace.given.as_ref().map(|given| given.isr.as_slice()).unwrap_or_default();
+            let isr = trace.given.as_ref().map(|given| &*given.isr).unwrap_or_default();
             let missing: Vec<NodeId> =
                 isr.iter().copied().filter(|member| !trace.held_by.contains(member)).collect();
             format!(

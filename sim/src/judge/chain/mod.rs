@@ -108,7 +108,7 @@ fn chain(
         acked_at,
         acked_by: trace.given.as_ref().map(|given| given.broker),
         epoch: trace.epoch,
-        isr: trace.given.as_ref().map(|given| given.isr.clone()).unwrap_or_default(),
+        isr: trace.given.as_ref().map(|given| given.isr.to_vec()).unwrap_or_default(),
         held_by: trace.held_by.clone(),
         steps: steps::steps(run, lost, trace),
         rule: cause::rule(plan, lost, trace, cause, allowed_by),

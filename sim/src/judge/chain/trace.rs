@@ -234,7 +234,7 @@ fn seen_by_a_reader(
 fn unanswered(append: &Append) -> Acknowledgement {
     let Append { at, broker, batch } = *append;
     let BatchId { base, last, epoch, .. } = batch;
-    Acknowledgement { at, broker, base, last, epoch, acks: Acks::None, isr: Vec::new() }
+    Acknowledgement { at, broker, base, last, epoch, acks: Acks::None, isr: [].into() }
 }
 
 /// Where a record was written that was sent with acks=0: the batch with the checksum that its producer's records of that time

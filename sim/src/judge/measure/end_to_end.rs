@@ -156,7 +156,8 @@ fn meant_for<'a>(
     history: &'a History,
     deleted: Vec<&'a Send>,
 ) -> impl Iterator<Item = &'a Send> {
-    let kept = history.final_reads.values().flatten().filter_map(|(_, record)| history.send((*record)?));
+    let kept = history.final_reads.iter().filter(|(partition, _)| table.topics.contains(&partition.topic));
+    let kept = kept.flat_map(|(_, found)| found).filter_map(|(_, record)| history.send((*record)?));
     let hidden = if table.config.read_committed { history.uncommitted() } else { BTreeMap::new() };
     kept.chain(deleted).chain(history.in_unread()).chain(history.undelivered()).filter(move |send| {
         send.acknowledged().is_some_and(|(partition, _)| table.topics.contains(&partition.topic))

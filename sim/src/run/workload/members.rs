@@ -12,6 +12,7 @@ use std::rc::Rc;
 use std::task::{Poll, Waker};
 
 use tribunal_engine::config::Properties;
+use tribunal_engine::indexed::IndexedMap;
 
 /// What is asked of every member of a run. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -19,7 +20,7 @@ pub struct Members(Rc<RefCell<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    members: BTreeMap<String, Rc<RefCell<Member>>>,
+    members: IndexedMap<String, Rc<RefCell<Member>>>,
     last: u64,
 }
 
@@ -119,8 +120,7 @@ impl Members {
     }
 
     fn of(&self, host: &str) -> Rc<RefCell<Member>> {
-        let members = &mut self.0.borrow_mut().members;
-        members.get(host).cloned().unwrap_or_else(|| members.entry(host.to_owned()).or_default().clone())
+        self.0.borrow_mut().members.get_or_default(host).clone()
     }
 }
 

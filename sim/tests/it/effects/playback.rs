@@ -43,7 +43,7 @@ fn the_player_opens_just_before_a_loss_and_follows_the_record() {
             (BrokerState::Down, None)
         );
         assert!(last.leader != Some(1) && last.epoch > first.epoch && holders(last).is_empty(), "{last:?}");
-        let (_, partition) = ran.run.view.partitions.first_key_value().expect("a partition");
+        let (_, partition) = ran.run.view.partitions.iter().next().expect("a partition");
         let ends: Vec<u64> = partition.replicas.values().map(|replica| replica.end().0 as u64).collect();
         assert_eq!(last.replicas.iter().map(|replica| replica.log_end).collect::<Vec<_>>(), ends);
     }

@@ -117,6 +117,22 @@ impl fmt::Display for Cost {
     }
 }
 
+/// How many of the `wanted` runs of a scenario fit into the available memory at once. One is always started.
+pub(super) fn jobs_that_fit(scenario: &Scenario, wanted: usize) -> usize {
+    let Ok(mut system) = sysinfo::System::new() else { return wanted };
+    system.refresh_memory();
+    let of_container =
+        system.cgroup_limits().map_or(u64::MAX, |limits| limits.total_memory.saturating_sub(limits.rss));
+    jobs_within(system.available_memory().min(of_container), scenario, wanted)
+}
+
+fn jobs_within(memory: u64, scenario: &Scenario, wanted: usize) -> usize {
+    let largest = scenario.variants.iter().map(|plan| of_run(plan).2).max().unwrap_or(BYTES_OF_RUN);
+    // An estimate can be a third too low.
+    let fitting = memory / largest.saturating_add(largest / 2);
+    usize::try_from(fitting).unwrap_or(usize::MAX).min(wanted).max(1)
+}
+
 /// The records that each client of a producer sends in one run. With an unlimited rate that is about a batch for each partition in
 /// every round trip, and a full buffer.
 fn sent_by_each(plan: &Plan, producer: &ProducerPlan) -> f64 {
@@ -267,6 +283,18 @@ mod tests {
             [proposed("40s", "100/s"), proposed("100h", "1/m"), proposed("100h", "unlimited")],
             [None, None, None]
         );
+    }
+
+    #[test]
+    fn no_more_runs_start_at_once_than_fit_into_memory() {
+        let large = scenario("60s", "100000/s", "");
+        let each = of_run(&large.variants[0]).2;
+        assert_eq!(
+            [each / 2, 5 * each, 100 * each].map(|memory| jobs_within(memory, &large, 16)),
+            [1, 3, 16]
+        );
+        assert_eq!(jobs_within(5 * each, &scenario("40s", "100/s", ""), 16), 16);
+        assert!(jobs_that_fit(&large, usize::MAX) < 100_000);
     }
 
     #[test]

@@ -88,9 +88,9 @@ pub(super) enum Open {
 }
 
 impl Output {
-    /// Runs at the same time.
-    pub(super) fn jobs(&self) -> usize {
-        self.jobs.map_or_else(cores, NonZeroUsize::get)
+    /// Runs of a scenario at the same time.
+    pub(super) fn jobs(&self, scenario: &Scenario) -> usize {
+        super::cost::jobs_that_fit(scenario, self.jobs.map_or_else(cores, NonZeroUsize::get))
     }
 
     /// What of this applies to a swarm.
@@ -202,7 +202,7 @@ pub(super) fn present(
         let interval = output.scrape_interval.unwrap_or(alerts::SCRAPE_INTERVAL);
         evaluated = alerts::load(&output.alerts).map(|rules| {
             artifact.alerts =
-                campaign::try_alerts(scenario, campaign, (&rules, interval), output.jobs(), stop);
+                campaign::try_alerts(scenario, campaign, (&rules, interval), output.jobs(scenario), stop);
         });
     }
     // The search for advice can take longer than the campaign, so the verdict comes first. The files are written even if it
@@ -224,7 +224,7 @@ pub(super) fn present(
     let mut meaning = (exit == Exit::Met && file == new::TRIAL)
         .then_some("the cluster kept the guarantees of its settings");
     if !output.no_advice && !campaign.partial && !artifact.is_search() {
-        let advice = advice(scenario, output.jobs(), campaign, stop, streams.err_style.terminal);
+        let advice = advice(scenario, output.jobs(scenario), campaign, stop, streams.err_style.terminal);
         // Half of the trials would give other advice than all of them.
         if stop.load(Ordering::Relaxed) {
             exit = exit.gravest(Exit::Interrupted);

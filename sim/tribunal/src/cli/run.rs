@@ -245,7 +245,7 @@ fn options(how: &How, scenario: &Scenario) -> Result<CampaignOptions, select::Ba
     let seed = how.seed.map(|seed| SeedSet::Range(seed, seed));
     let seeds = seed.or_else(|| how.seeds.clone()).unwrap_or_else(|| scenario.run.seeds.clone());
     let variants = select::variants(scenario, &how.variant)?;
-    Ok(CampaignOptions { seeds, variants, jobs: how.output.jobs() })
+    Ok(CampaignOptions { seeds, variants, jobs: how.output.jobs(scenario) })
 }
 
 /// Runs a campaign on the real runner, showing progress on stderr.

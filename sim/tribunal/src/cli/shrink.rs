@@ -76,7 +76,10 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let shown = Trying::new("shrinking", streams.err_style.terminal);
     let shrinker = Shrinker {
         runner: &tribunal_sim::run::run_for_campaign,
-        jobs: arguments.jobs.map_or_else(outcome::cores, NonZeroUsize::get),
+        jobs: super::cost::jobs_that_fit(
+            scenario,
+            arguments.jobs.map_or_else(outcome::cores, NonZeroUsize::get),
+        ),
         runs_max: arguments.runs.get(),
         progress: &|size, runs| shown.say(runs, size),
         stop: &stop,

@@ -1,7 +1,6 @@
 //! What one boot of a member saw, written into the history as it happens.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::ops::Range;
 use std::pin::pin;
@@ -10,6 +9,7 @@ use std::rc::Rc;
 use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent, GroupMetadata, Offsets, Outcome};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::indexed::IndexedMap;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_runtime::SimPlatform;
@@ -18,6 +18,7 @@ use super::super::{Busy, Load};
 use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
+use crate::evidence::list::keep;
 
 /// Writes down one boot of a member. Clones write the same one.
 #[derive(Clone)]
@@ -26,9 +27,9 @@ pub(super) struct MemberRecorder {
     /// Index into the members of the history.
     life: usize,
     /// Indexes of the partitions of the subscription.
-    indexes: Rc<BTreeMap<TopicPartition, u32>>,
+    indexes: Rc<IndexedMap<TopicPartition, u32>>,
     /// The ownership that lasts, by partition.
-    owned: Rc<RefCell<BTreeMap<TopicPartition, u32>>>,
+    owned: Rc<RefCell<IndexedMap<TopicPartition, u32>>>,
     /// The group refused the member for good.
     refused: Rc<Cell<bool>>,
 }
@@ -153,15 +154,18 @@ impl MemberRecorder {
                     let named = RecordId::of_record(record.value.as_deref(), &record.headers);
                     life.unrecognised.extend(named.map(|id| (life.deliveries.len(), id)));
                 }
-                life.deliveries.push(Delivery {
-                    partition: *partition,
-                    offset: record.offset,
-                    leader_epoch: record.leader_epoch,
-                    record: known,
-                    at,
-                    processed: None,
-                    ownership: *ownership,
-                });
+                keep(
+                    &mut life.deliveries,
+                    Delivery {
+                        partition: *partition,
+                        offset: record.offset,
+                        leader_epoch: record.leader_epoch,
+                        record: known,
+                        at,
+                        processed: None,
+                        ownership: *ownership,
+                    },
+                );
             }
             first..life.deliveries.len()
         })
@@ -194,7 +198,7 @@ impl MemberRecorder {
         let sent = self.load.handle.now();
         self.write(|life| {
             let first = life.commits.len();
-            life.commits.extend(offsets.iter().filter_map(|(partition, position)| {
+            let commits = offsets.iter().filter_map(|(partition, position)| {
                 Some(Commit {
                     partition: *self.indexes.get(partition)?,
                     offset: position.offset,
@@ -202,7 +206,8 @@ impl MemberRecorder {
                     answered: None,
                     outcome: CommitOutcome::Pending,
                 })
-            }));
+            });
+            commits.for_each(|commit| keep(&mut life.commits, commit));
             first..life.commits.len()
         })
     }
