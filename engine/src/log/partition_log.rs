@@ -306,9 +306,13 @@ impl PartitionLog {
 
     /// Syncs the leader epochs, if they are not on disk yet.
     pub fn sync_epochs(&mut self, io: &mut LogIo) {
+        self.sync_epochs_as(LogCompletion::EpochsSynced, io);
+    }
+
+    fn sync_epochs_as(&mut self, meaning: LogCompletion, io: &mut LogIo) {
         if self.epoch_file == EpochFile::Written {
             let file = FileName::new(&self.directory, EPOCH_CHECKPOINT);
-            io.in_turn(Turn::Passing, |io| io.push(DiskOp::Sync { file }, LogCompletion::EpochsSynced));
+            io.in_turn(Turn::Passing, |io| io.push(DiskOp::Sync { file }, meaning));
             self.epoch_file = EpochFile::Durable;
         }
     }
@@ -396,6 +400,11 @@ impl PartitionLog {
         let (epoch, latest) = (batch.leader_epoch(), self.latest_epoch().unwrap_or(LeaderEpoch::NONE));
         if epoch < latest || epoch < LeaderEpoch::ZERO {
             return Err(AppendError::OldEpoch { epoch, latest });
+        }
+        if epoch > latest && self.epoch_file != EpochFile::Absent {
+            // The system may write the batch back first. After a power loss, the older checkpoint would then disown it.
+            self.assign_epoch(epoch, base, io);
+            self.sync_epochs_as(LogCompletion::Housekeeping, io);
         }
         Ok(self.append(batch, emit, io))
     }

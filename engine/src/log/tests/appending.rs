@@ -29,6 +29,24 @@ fn a_follower_takes_only_what_follows_its_end_in_no_older_epoch() {
 }
 
 #[test]
+fn a_follower_syncs_a_new_epoch_before_it_writes_the_first_batch_of_it() {
+    let mut bench = Bench::new(1 << 20);
+    let mut follow = |base, epoch| {
+        let sent = batch(1, base).with_position(Offset(base), LeaderEpoch(epoch));
+        bench.log.append_as_follower(sent, &mut bench.io).expect("it follows the end");
+        let named = bench.take_operations().filter_map(|(op, _)| match op {
+            DiskOp::Sync { file } => Some(format!("sync {}", file.name)),
+            DiskOp::Append { file, .. } if file.name.ends_with(".log") => Some("write".to_owned()),
+            _ => None,
+        });
+        named.collect::<Vec<_>>()
+    };
+    assert_eq!(follow(0, 1), ["write"], "no older checkpoint can come back");
+    assert_eq!(follow(1, 2), ["sync leader-epoch-checkpoint", "write"]);
+    assert_eq!(follow(2, 2), ["write"]);
+}
+
+#[test]
 fn a_batch_that_does_not_fit_begins_a_segment_named_after_its_offset() {
     let bench = Bench::with_three_segments();
     let names: Vec<String> = bench.disk.files(DIRECTORY).into_iter().map(|(name, _)| name).collect();
