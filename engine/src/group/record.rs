@@ -105,6 +105,8 @@ pub struct MemberMetadata {
 #[error("not a record of __consumer_offsets: {0}")]
 pub struct RecordError(&'static str);
 
+/// Enough for the key or the value of most commits.
+const USUAL_BYTES: usize = 64;
 const OFFSET_KEY: i16 = 1;
 const GROUP_KEY: i16 = 2;
 /// Knows leader epochs.
@@ -130,7 +132,7 @@ impl Record {
     /// Key and value; no value is a tombstone.
     #[must_use]
     pub fn encode(&self) -> (Vec<u8>, Option<Vec<u8>>) {
-        let mut key = Vec::new();
+        let mut key = Vec::with_capacity(USUAL_BYTES);
         match self {
             Record::Offset { group, partition, value } => {
                 key.put_i16(OFFSET_KEY);
@@ -172,7 +174,7 @@ impl Record {
 
 impl CommittedOffset {
     fn encode(&self) -> Vec<u8> {
-        let mut out = Vec::new();
+        let mut out = Vec::with_capacity(USUAL_BYTES);
         if let (Some(topic), None) = (self.topic_id, self.expires_at) {
             out.put_i16(OFFSET_VALUE_OF_TOPIC);
             out.put_i64(self.offset.0);

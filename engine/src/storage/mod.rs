@@ -17,6 +17,7 @@ mod progress;
 use std::cmp::Ordering;
 use std::fmt;
 use std::future::Future;
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -30,7 +31,7 @@ use crate::record::BatchSearch;
 pub(crate) use crate::record::{BatchBuilder, Compression};
 
 /// A file: a directory and a name within it. Directories are flat; `orders-0/00000000000000000000.log`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Eq, Debug)]
 pub struct FileName {
     /// The directory; operations within one are ordered.
     pub directory: Arc<str>,
@@ -43,6 +44,20 @@ impl FileName {
     #[must_use]
     pub fn new(directory: &Arc<str>, name: &str) -> Self {
         FileName { directory: directory.clone(), name: Arc::from(name) }
+    }
+}
+
+/// Most names that are compared are clones of each other, and need no look at their text.
+impl PartialEq for FileName {
+    #[inline]
+    fn eq(&self, other: &FileName) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Hash for FileName {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (&self.directory, &self.name).hash(state);
     }
 }
 

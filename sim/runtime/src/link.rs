@@ -147,6 +147,8 @@ pub(crate) struct Links {
     settings: NetworkSettings,
     /// By sender, then by receiver; a row is as long as it had to be so far: most pairs of hosts never speak.
     links: Vec<Vec<Link>>,
+    /// Whether any link has a latency of its own.
+    has_own_latencies: bool,
     cards: Vec<Card>,
     /// The zone of each host, if there are zones.
     zones: Vec<Option<usize>>,
@@ -162,6 +164,7 @@ impl Links {
         Links {
             settings,
             links: Vec::new(),
+            has_own_latencies: false,
             cards: Vec::new(),
             zones: Vec::new(),
             between_zones: None,
@@ -187,6 +190,7 @@ impl Links {
     /// Gives the link its own latency.
     pub(crate) fn set_latency(&mut self, from: HostId, to: HostId, latency: Latency) {
         link_of(&mut self.links, from, to).latency = Some(latency);
+        self.has_own_latencies = true;
     }
 
     /// Gives a latency to all links but those within one of these zones.
@@ -261,7 +265,8 @@ impl Links {
         }
         let zone = |host: HostId| self.zones.get(host.index()).copied().flatten();
         let between = self.between_zones.filter(|_| zone(from).is_none() || zone(from) != zone(to));
-        link_of(&mut self.links, from, to).latency.or(between).unwrap_or(self.settings.latency)
+        let own = self.has_own_latencies.then(|| link_of(&mut self.links, from, to).latency);
+        own.flatten().or(between).unwrap_or(self.settings.latency)
     }
 
     fn retransmission_delay(&self, loss: f64, opening: bool, rng: &mut Rng) -> u64 {

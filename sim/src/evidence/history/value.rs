@@ -31,9 +31,10 @@ impl RecordId {
                 .unwrap_or(usize::MAX)
                 .min(rest.len());
             let mut rng = Rng::from_seed(u64::from(self.producer) << 40 ^ self.sequence);
-            for word in rest[..random].chunks_mut(8) {
-                word.copy_from_slice(&rng.next_u64().to_le_bytes()[..word.len()]);
-            }
+            // Whole words are stored without a call.
+            let (words, last) = rest[..random].as_chunks_mut();
+            words.fill_with(|| rng.next_u64().to_le_bytes());
+            last.copy_from_slice(&rng.next_u64().to_le_bytes()[..last.len()]);
         }
         value.freeze()
     }
