@@ -21,6 +21,8 @@ use crate::run::workload::{Load, backlog};
 
 /// So many groups are asked for their offsets one after the other. Each takes several round trips, in which all members go on polling.
 const GROUPS_IN_A_ROW: usize = 32;
+/// The final read's `fetch.max.bytes`. It comes when a run needs most memory, and holds a response of every broker at once.
+const FETCH_BYTES_MAX: i32 = 4 << 20;
 /// How long one poll of the final read waits for records.
 pub(super) const POLL: Duration = Duration::from_millis(100);
 
@@ -42,6 +44,7 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
     run_long(cluster, async move |platform: SimPlatform, progress: Progress| {
         let earliest: Properties = [("auto.offset.reset".to_owned(), "earliest".to_owned())].into();
         let config = ConsumerConfig::from_properties(&earliest).expect("a valid setting");
+        let config = ConsumerConfig { fetch_max_bytes: FETCH_BYTES_MAX, ..config };
         // Until a part knows its ends, it has more left than any log holds.
         let left = [const { Cell::new(u64::MAX / 2) }; 2];
         let read = async |part: usize, partitions: &[TopicPartition]| {
