@@ -1,37 +1,18 @@
 //! What a campaign will take, before it runs: whoever forgot a zero wants to hear it now and not in an hour.
-//!
-//! The constants were measured on one core, with scenarios of 40 to 400 s, 1 to 10 000 partitions and 4 to 200 producers: estimates
-//! are within a factor of three, which is enough to tell a minute from an hour.
+
+mod run;
+mod work;
 
 use std::fmt;
 use std::time::Duration;
 
-use tribunal_engine::id::TopicName;
-use tribunal_scenario::plan::{Client, ProducerPlan, Scale};
+use tribunal_scenario::plan::{ProducerPlan, Scale};
 use tribunal_scenario::units::show;
 use tribunal_scenario::{Plan, Scenario};
 use tribunal_sim::campaign::CampaignOptions;
 
+use self::run::of_run;
 use super::words;
-
-/// Processor time for a record and for a batch, from the producer to the checkers.
-const OF_RECORD: Duration = Duration::from_micros(8);
-const OF_BATCH: Duration = Duration::from_micros(40);
-/// A producer sends about so many batches a second at most: more records make them larger.
-const BATCHES_MAX: f64 = 600.0;
-/// Processor time for a second of virtual time of one node, one client that reads, one partition.
-const OF_NODE: Duration = Duration::from_micros(250);
-const OF_MEMBER: Duration = Duration::from_micros(400);
-const OF_PARTITION: Duration = Duration::from_micros(10);
-/// Memory of a run without records; for each record without its value, each batch and each partition.
-const BYTES_OF_RUN: u64 = 50 << 20;
-const BYTES_OF_RECORD: f64 = 330.0;
-const BYTES_OF_BATCH: f64 = 1_200.0;
-const BYTES_OF_PARTITION: f64 = 45_000.0;
-/// About the size of a change that a connector writes.
-const BYTES_OF_CHANGE: f64 = 500.0;
-/// The share of a value that takes memory: simulated disks compress all but the end of a file.
-const KEPT_OF_VALUE: f64 = 0.05;
 
 /// From here on a campaign is announced.
 const LONG: Duration = Duration::from_secs(600);
@@ -127,116 +108,34 @@ pub(super) fn jobs_that_fit(scenario: &Scenario, wanted: usize) -> usize {
 }
 
 fn jobs_within(memory: u64, scenario: &Scenario, wanted: usize) -> usize {
-    let largest = scenario.variants.iter().map(|plan| of_run(plan).2).max().unwrap_or(BYTES_OF_RUN);
+    let largest = scenario.variants.iter().map(|plan| of_run(plan).2).fold(1, u64::max);
     // An estimate can be a third too low.
     let fitting = memory / largest.saturating_add(largest / 2);
     usize::try_from(fitting).unwrap_or(usize::MAX).min(wanted).max(1)
 }
 
-/// The records that each client of a producer sends in one run. With an unlimited rate that is about a batch for each partition in
-/// every round trip, and a full buffer.
-fn sent_by_each(plan: &Plan, producer: &ProducerPlan) -> f64 {
-    let load = plan.run.duration;
-    let most = producer.mean_rate(load) * load.as_secs_f64();
-    if !producer.is_unlimited() {
-        return most;
-    }
-    let partitions =
-        plan.topics.iter().find(|topic| topic.name == producer.topic).map_or(1, |topic| topic.partitions);
-    let batches = f64::from(partitions) * load.div_duration_f64(plan.round_trip());
-    most.min(batches * producer.records_per_batch() + producer.records_per_buffer() as f64)
+/// Two digits are all that an estimate is worth.
+fn two_digits(number: u64) -> u64 {
+    let unit = 10_u64.pow(number.max(10).ilog10() - 1);
+    number.saturating_add(unit / 2) / unit * unit
 }
 
-/// What the clients of one table write in a run.
-struct Writes<'a> {
-    topic: Option<&'a TopicName>,
-    records: f64,
-    batches: f64,
-    /// Of one record.
-    bytes: f64,
-}
-
-/// What the producers and connectors of a site write.
-fn writes(plan: &Plan) -> impl Iterator<Item = Writes<'_>> {
-    let load = plan.run.duration.as_secs_f64();
-    let producers = plan.producers.iter().map(move |producer| {
-        let records = sent_by_each(plan, producer) * f64::from(producer.count);
-        let value =
-            u32::try_from(producer.value_size.min / 2 + producer.value_size.max / 2).unwrap_or(u32::MAX);
-        Writes {
-            topic: Some(&producer.topic),
-            records,
-            batches: records.min(BATCHES_MAX * f64::from(producer.count) * load),
-            bytes: f64::from(value) + producer.header_bytes() as f64,
-        }
-    });
-    let connectors = plan.connectors.iter().map(move |connector| {
-        let workload = &connector.workload;
-        let snapshot: f64 = workload.tables.iter().map(|(_, rows)| f64::from(*rows)).sum();
-        let rows = f64::from(workload.rows.0).midpoint(f64::from(workload.rows.1));
-        let records = snapshot + rows * load / workload.interval.as_secs_f64().max(1e-6);
-        Writes {
-            topic: connector.topics.first(),
-            records,
-            batches: records.min(BATCHES_MAX * load),
-            bytes: BYTES_OF_CHANGE,
-        }
-    });
-    producers.chain(connectors)
-}
-
-/// Records, processor time and memory of one run, with all its sites.
-fn of_run(plan: &Plan) -> (u64, Duration, u64) {
-    let virtual_time = plan.run.duration.as_secs_f64() + 10.0;
-    let (mut records, mut batches, mut bytes, mut each_second) = (0.0, 0.0, 0.0, Duration::ZERO);
-    for site in plan.each_site() {
-        for one in writes(site) {
-            let topic = site.topics.iter().find(|topic| Some(&topic.name) == one.topic);
-            let replicas = topic.map_or(1.0, |topic| f64::from(topic.replication));
-            let mirrors = plan.sites.mirrors.iter().filter(|mirror| {
-                let has_topic = one.topic.is_some_and(|topic| mirror.topics.contains(topic));
-                mirror.flow.is_enabled && mirror.from == site.sites.own && has_topic
-            });
-            // Each mirror writes everything again.
-            let copies = 1.0 + mirrors.count() as f64;
-            records += one.records * copies;
-            batches += one.batches * copies;
-            bytes += one.records * copies * replicas * one.bytes * KEPT_OF_VALUE;
-        }
-        let members: u32 =
-            site.clients().filter(|client| !matches!(client, Client::Producer(_))).map(Client::count).sum();
-        let partitions = f64::from(site.topics.iter().map(|topic| topic.partitions).sum::<i32>());
-        let nodes = f64::from(site.cluster.brokers) + f64::from(site.cluster.controllers);
-        each_second +=
-            OF_NODE.mul_f64(nodes) + OF_MEMBER.mul_f64(f64::from(members)) + OF_PARTITION.mul_f64(partitions);
-        bytes += partitions * BYTES_OF_PARTITION;
-    }
-    let time = OF_RECORD.mul_f64(records) + OF_BATCH.mul_f64(batches) + each_second.mul_f64(virtual_time);
-    bytes += records * BYTES_OF_RECORD + batches * BYTES_OF_BATCH;
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "both are positive, and saturate"
-    )]
-    let (records, bytes) = (records as u64, bytes as u64);
-    (records, time, BYTES_OF_RUN.saturating_add(bytes))
-}
-
-/// One figure is all that an estimate is worth.
 fn rounded(time: Duration) -> String {
-    let seconds = time.as_secs();
-    show(match seconds {
-        0..=1 => Duration::from_secs(1),
-        2..=59 => Duration::from_secs(seconds),
-        60..=3_599 => Duration::from_secs(seconds.div_ceil(60) * 60),
-        _ => Duration::from_secs(seconds.div_ceil(3_600) * 3_600),
-    })
+    let seconds = time.saturating_add(Duration::from_millis(500)).as_secs().max(1);
+    let unit = match seconds {
+        0..180 => 1,
+        180..10_800 => 60,
+        _ => 3_600,
+    };
+    show(Duration::from_secs(two_digits(seconds.saturating_add(unit / 2) / unit).saturating_mul(unit)))
 }
 
 fn size(bytes: u64) -> String {
-    match bytes {
-        0..0x4000_0000 => format!("{} MiB", bytes.div_ceil(10 << 20) * 10),
-        _ => format!("{} GiB", bytes.div_ceil(1 << 30)),
+    let tenths = bytes.div_ceil((1 << 30) / 10);
+    match tenths {
+        0..10 => format!("{} MiB", bytes.div_ceil(10 << 20) * 10),
+        10..100 => format!("{}.{} GiB", tenths / 10, tenths % 10),
+        _ => format!("{} GiB", two_digits(tenths / 10)),
     }
 }
 
