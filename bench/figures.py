@@ -13,7 +13,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from commands import ROOT, capture, clients, lessons, mirror, processes, production, simulator, streams
+from commands import ROOT, capture, clients, estimates, lessons, mirror, processes, production, simulator, streams
 from commands.builds import RELEASE, Builds
 from commands.model import Failed, Part, Setup
 
@@ -324,6 +324,7 @@ PARTS = {
     "simulator": simulator.PART,
     "production": production.PART,
     "lessons": lessons.PART,
+    "estimates": estimates.PART,
     "benches": (BENCHES, benches),
     "scale": (SCALE, scale),
     "campaigns": (CAMPAIGNS, campaigns),
@@ -430,7 +431,7 @@ def arguments():
     parser.add_argument("--list", action="store_true", help="print the parts and their rows")
     trying = parser.add_argument_group("options for the parts of `commands`", "With any of these, the page is not written.")
     trying.add_argument("--print", action="store_true", help="only print the rows")
-    trying.add_argument("--size", type=float, default=1, metavar="FACTOR", help="scale the inputs, except those of production and lessons")
+    trying.add_argument("--size", type=float, default=1, metavar="FACTOR", help="scale the inputs, except those of production, lessons and estimates")
     trying.add_argument("--tribunal", type=existing, metavar="BINARY", help="measure this instead of a release build of the checkout")
     trying.add_argument("--released", type=existing, metavar="BINARY", help=f"compare with this instead of release {RELEASE}")
     trying.add_argument("--examples", type=existing, metavar="DIR", help="take the programs of bench/examples from here")

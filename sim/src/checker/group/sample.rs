@@ -62,7 +62,7 @@ impl GroupSample {
             ("[consumer.audit]\ntopics = [\"orders\"]\n", group.as_str()),
             ("partitions = 1", "partitions = 2"),
         ]);
-        sample.view.groups = ClusterView::of(&sample.plan).groups;
+        sample.view.take_groups_of(&sample.plan);
         let mut sample = GroupSample { sample, members: Vec::new(), teller: NodeId(1) };
         sample.elects_coordinator(0, &[1, 2, 3], ElectionReason::Created);
         sample

@@ -119,10 +119,8 @@ impl ClusterView {
     /// The view of a cluster of which nothing is known but the partitions it is to have.
     #[must_use]
     pub fn of(plan: &Plan) -> ClusterView {
-        let mut view = ClusterView { groups: GroupView::all(plan), ..ClusterView::default() };
-        for (id, group) in &view.groups {
-            group.topics.iter().for_each(|topic| view.subscribers.get_or_default(topic).push(id.clone()));
-        }
+        let mut view = ClusterView::default();
+        view.take_groups_of(plan);
         for topic in &plan.topics {
             for index in 0..topic.partitions {
                 let partition = PartitionView::new(topic.config.min_insync_replicas);
@@ -130,6 +128,15 @@ impl ClusterView {
             }
         }
         view
+    }
+
+    /// Begins to follow the groups of a plan.
+    pub(crate) fn take_groups_of(&mut self, plan: &Plan) {
+        self.groups = GroupView::all(plan);
+        self.subscribers.clear();
+        for (id, group) in &self.groups {
+            group.topics.iter().for_each(|topic| self.subscribers.get_or_default(topic).push(id.clone()));
+        }
     }
 
     /// How often a broker was unfenced; at boot, the number of brokers that are ready.

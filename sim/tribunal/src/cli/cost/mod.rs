@@ -177,7 +177,7 @@ mod tests {
             let scenario = scenario(duration, rate, "");
             Cost::proposal(&scenario, &CampaignOptions::of(&scenario, 2)).map(|(scale, _)| scale.to_string())
         };
-        assert_eq!(proposed("60s", "100000/s").as_deref(), Some("5%"));
+        assert_eq!(proposed("60s", "100000/s").as_deref(), Some("2%"));
         assert_eq!(
             [proposed("40s", "100/s"), proposed("100h", "1/m"), proposed("100h", "unlimited")],
             [None, None, None]

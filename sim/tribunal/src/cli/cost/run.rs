@@ -1,7 +1,7 @@
 //! The processor time and the memory of one run.
 //!
 //! The factors are a least-squares fit to the lessons, `bench/large.toml` and `bench/production.toml`, in a release build on an AMD EPYC.
-//! `bench/figures.py lessons production` compares the estimates with measurements.
+//! `bench/figures.py estimates` compares the estimates with measurements.
 
 use std::time::Duration;
 
