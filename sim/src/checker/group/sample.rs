@@ -14,7 +14,7 @@ use crate::evidence::fault::FaultTarget;
 use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
-use crate::evidence::view::{ClusterEvent, ClusterEventKind, ClusterView, Leaderless};
+use crate::evidence::view::{ClusterEvent, ClusterEventKind, Leaderless};
 
 const GROUP: &str = "billing";
 
