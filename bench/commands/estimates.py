@@ -30,7 +30,7 @@ PART = Part(
     "Estimates",
     """\
 A cell reads **the estimate of `tribunal check` / a run with `--no-advice --jobs 1` = ratio**. The estimate is fitted to the lessons and to
-the production cluster on this hardware, so expect larger errors elsewhere.""",
+the production cluster on an AMD EPYC, so expect larger errors elsewhere.""",
     f"| Row | Processor-seconds | Peak MiB |\n|---|{'--:|' * 2}",
     {"estimate-rack-loss": functools.partial(row, str(SCENARIO))} | {f"estimate-{name}": functools.partial(row, name) for name in LESSONS},
 )
