@@ -230,7 +230,7 @@ impl Broker {
             }
         }
         self.load::<S>(now, index, effects);
-        self.release::<S>(now, index, effects);
+        self.release::<S>(now, partition, effects);
     }
 
     fn give_up<S: Shard>(&mut self, now: Now, index: PartitionIndex, effects: &mut Effects) {
@@ -252,6 +252,9 @@ impl Broker {
 
     /// Reads on, or is done with loading.
     fn load<S: Shard>(&mut self, now: Now, index: PartitionIndex, effects: &mut Effects) {
+        if S::shards(self).hosted.get(&index).is_none_or(|hosted| hosted.loading.is_none()) {
+            return;
+        }
         let partition = partition_of::<S>(index);
         let Some(log) = self.replicas.get(&partition).map(|replica| replica.log()) else { return };
         if log.is_cutting() {
@@ -395,9 +398,10 @@ impl Broker {
     }
 
     /// Tells the shard of what the high watermark has passed.
-    fn release<S: Shard>(&mut self, now: Now, index: PartitionIndex, effects: &mut Effects) {
+    fn release<S: Shard>(&mut self, now: Now, partition: &TopicPartition, effects: &mut Effects) {
+        let index = partition.partition;
         loop {
-            let Some(replica) = self.replicas.get(&partition_of::<S>(index)) else { return };
+            let Some(replica) = self.replicas.get(partition) else { return };
             let (high_watermark, is_safe) = (replica.high_watermark(), replica.has_enough_replicas());
             let Some(hosted) = S::shards(self).hosted.get_mut(&index) else { return };
             let Some(write) = hosted.writes.pop_front_if(|write| write.end <= high_watermark) else { return };

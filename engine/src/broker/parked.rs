@@ -6,9 +6,13 @@
 //! Produce requests name no partitions here: they have an order of their own (`produce/waiting`).
 
 use crate::id::{ConnectionId, TopicPartition};
+use crate::indexed::IndexedMap;
 use crate::machine::Wakeup;
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Instant;
+
+/// So many partitions that nobody waits for are kept in any case.
+const PARTITIONS_KEPT: usize = 1024;
 
 /// Names a parked entry. Never used twice by one structure.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -42,8 +46,10 @@ pub(super) struct Parked<T> {
     /// The place a connection left last. A reader comes back for the same partitions, and the more they are, the
     /// more it saves not to enter each anew.
     vacant: SortedMap<ConnectionId, PlaceId>,
-    /// None of the sets is empty.
-    by_partition: SortedMap<TopicPartition, SortedSet<PlaceId>>,
+    /// A set that becomes empty stays, because its partition is soon waited for again.
+    by_partition: IndexedMap<TopicPartition, SortedSet<PlaceId>>,
+    /// With more partitions than this the empty sets are dropped: their topics may be gone.
+    partitions_max: usize,
     deadlines: SortedSet<(Instant, ParkId)>,
 }
 
@@ -54,7 +60,8 @@ impl<T> Default for Parked<T> {
             entries: SortedMap::new(),
             places: SortedMap::new(),
             vacant: SortedMap::new(),
-            by_partition: SortedMap::new(),
+            by_partition: IndexedMap::new(),
+            partitions_max: 0,
             deadlines: SortedSet::new(),
         }
     }
@@ -124,9 +131,10 @@ impl<T> Parked<T> {
         for partition in place.partitions {
             let Some(places) = self.by_partition.get_mut(&partition) else { continue };
             places.remove(&id);
-            if places.is_empty() {
-                self.by_partition.remove(&partition);
-            }
+        }
+        if self.by_partition.len() > self.partitions_max {
+            self.by_partition.retain(|_, places| !places.is_empty());
+            self.partitions_max = 2 * self.by_partition.len() + PARTITIONS_KEPT;
         }
     }
 
@@ -229,7 +237,7 @@ impl<T> Parked<T> {
         assert_eq!(placed, occupied, "every parked reply is at its place");
         assert_eq!(self.places.len(), occupied + self.vacant.len(), "a place is empty and kept for nobody");
         assert!(
-            self.places.is_empty() <= self.by_partition.is_empty(),
+            !self.places.is_empty() || self.by_partition.values().all(SortedSet::is_empty),
             "a partition is waited for by nobody"
         );
     }
@@ -248,6 +256,19 @@ mod tests {
 
     fn partition(index: i32) -> TopicPartition {
         TopicPartition::new("orders", index)
+    }
+
+    #[test]
+    fn partitions_that_nobody_waits_for_do_not_pile_up() {
+        let mut parked = Parked::default();
+        let stays = parked.park(ConnectionId(1), (), vec![partition(0)], at(5));
+        for index in 1..10_000 {
+            let id = parked.park(ConnectionId(2), (), vec![partition(index)], at(5));
+            assert_eq!(parked.waiting_on(&partition(index)), [id]);
+            parked.take(id);
+        }
+        assert!(parked.by_partition.len() < 2 * PARTITIONS_KEPT);
+        assert_eq!(parked.waiting_on(&partition(0)), [stays]);
     }
 
     #[test]

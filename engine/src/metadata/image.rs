@@ -224,7 +224,13 @@ impl MetadataImage {
     /// The topic of that id.
     #[must_use]
     pub fn topic_by_id(&self, id: TopicId) -> Option<&TopicImage> {
-        self.topics.get(self.names.get(&id)?)
+        self.topics.get(self.topic_name(id)?)
+    }
+
+    /// The name of the topic of that id.
+    #[must_use]
+    pub fn topic_name(&self, id: TopicId) -> Option<&TopicName> {
+        self.names.get(&id)
     }
 
     /// The partition, if it exists.

@@ -29,20 +29,32 @@ const RATIO_MAX: usize = 255;
 
 thread_local! {
     static ROOM: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    /// To allocate its buffers takes longer than to compress a small batch.
+    static ENCODER: RefCell<FrameEncoder<Vec<u8>>> = RefCell::new(java_encoder());
 }
 
-/// The frame that the Java client writes: independent blocks of 64 KiB, no checksum of the content.
+/// Writes the frames of the Java client: independent blocks of 64 KiB, no checksum of the content.
+fn java_encoder() -> FrameEncoder<Vec<u8>> {
+    let frame = FrameInfo::new().block_mode(BlockMode::Independent).block_size(BlockSize::Max64KB);
+    FrameEncoder::with_frame_info(frame, Vec::new())
+}
+
+/// The frame that the Java client writes.
 pub(super) fn compress(content: &[u8]) -> Vec<u8> {
-    framed(FrameInfo::new().block_mode(BlockMode::Independent).block_size(BlockSize::Max64KB), content)
+    // An encoder that has written a frame writes none for no content.
+    if content.is_empty() {
+        return framed(&mut java_encoder(), content);
+    }
+    ENCODER.with_borrow_mut(|encoder| framed(encoder, content))
 }
 
-fn framed(frame: FrameInfo, content: &[u8]) -> Vec<u8> {
+fn framed(encoder: &mut FrameEncoder<Vec<u8>>, content: &[u8]) -> Vec<u8> {
     const REASON: &str = "compressing from memory into memory cannot fail";
-    let mut encoder = FrameEncoder::with_frame_info(frame, Vec::new());
     encoder.write_all(content).expect(REASON);
     // Otherwise the header of a single block gets the size of its content, which Java's does not have.
     encoder.flush().expect(REASON);
-    encoder.finish().expect(REASON)
+    encoder.try_finish().expect(REASON);
+    std::mem::take(encoder.get_mut())
 }
 
 /// The content of a sound frame with one block and nothing behind it. `None` says nothing about other bytes.
@@ -160,6 +172,10 @@ mod tests {
 
     use super::*;
 
+    fn framed(frame: FrameInfo, content: &[u8]) -> Vec<u8> {
+        super::framed(&mut FrameEncoder::with_frame_info(frame, Vec::new()), content)
+    }
+
     #[test]
     fn our_header_is_that_of_the_java_client() {
         for bytes in [0, 10, 100_000] {
@@ -191,6 +207,16 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn a_frame_does_not_depend_on_those_before_it(
+            parts in prop::collection::vec((frames(), select(vec![0, 1, 30, 60])), 1..4),
+        ) {
+            for ((_, part), repeat) in parts {
+                let content = part.repeat(repeat);
+                prop_assert_eq!(compress(&content), super::framed(&mut java_encoder(), &content));
+            }
+        }
+
         #[test]
         fn a_frame_of_one_block_is_read_whatever_its_header((frame, content) in frames()) {
             prop_assert_eq!(single_block(&framed(frame, &content)), Some(content.into()));

@@ -203,14 +203,8 @@ impl Broker {
         request: &FetchRequest,
         targets: &mut SortedMap<Place, Target>,
     ) -> Result<Session, ErrorCode> {
-        // Neighbours are most often of one topic.
-        let mut found: Option<(TopicKey, Option<&TopicImage>)> = None;
         self.fetches.sessions.open(now.mono, version, request, |wanted| {
-            let image = match &found {
-                Some((topic, image)) if *topic == wanted.topic => *image,
-                _ => found.insert((wanted.topic.clone(), topic(&self.image, &wanted.topic))).1,
-            };
-            targets.insert(wanted.place, target(image, wanted));
+            targets.insert(wanted.place, target(&self.image, wanted));
         })
     }
 
@@ -341,7 +335,7 @@ impl Broker {
     fn look_again(&mut self, partition: &TopicPartition, Rest { session, place, .. }: Rest) {
         let Some((wanted, Some(waiting))) = self.fetches.sessions.wake(session, place) else { return };
         let Some(fetch) = self.fetches.waiting.get_mut(waiting) else { return };
-        fetch.targets.get_or_insert_with(&place, || target(topic(&self.image, &wanted.topic), wanted));
+        fetch.targets.get_or_insert_with(&place, || target(&self.image, wanted));
         // Also if its topic is gone, and the target does not name it.
         fetch.index().insert(partition.clone(), place);
         self.fetches.waiting.join(waiting, partition);
@@ -470,7 +464,7 @@ impl Broker {
     fn partition_of_wanted(&self, wanted: &Wanted) -> Option<TopicPartition> {
         let topic = match &wanted.topic {
             TopicKey::Name(name) => name.clone(),
-            TopicKey::Id(id) => self.image.topic_by_id(*id)?.name.clone(),
+            TopicKey::Id(id) => self.image.topic_name(*id)?.clone(),
         };
         Some(TopicPartition { topic, partition: wanted.fetch.partition })
     }
@@ -608,8 +602,14 @@ fn topic<'a>(image: &'a MetadataImage, topic: &TopicKey) -> Option<&'a TopicImag
     }
 }
 
-fn target(topic: Option<&TopicImage>, wanted: Wanted) -> Target {
-    Target { partition: topic.map(|topic| partition_of(topic, wanted.fetch.partition)), wanted }
+fn target(image: &MetadataImage, wanted: Wanted) -> Target {
+    let name = match &wanted.topic {
+        TopicKey::Name(name) => image.topics().get(name).map(|topic| &topic.name),
+        TopicKey::Id(id) => image.topic_name(*id),
+    };
+    let partition =
+        name.map(|name| TopicPartition { topic: name.clone(), partition: wanted.fetch.partition });
+    Target { partition, wanted }
 }
 
 fn record_bytes(fetched: &FetchedPartition) -> usize {

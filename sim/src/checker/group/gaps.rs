@@ -9,7 +9,7 @@ use tribunal_scenario::plan::Commit;
 
 use super::Group;
 use super::lag::Lag;
-use crate::evidence::history::{Progress, RecordId};
+use crate::evidence::history::Progress;
 
 /// From one step of a group to the next, while there was something to read and a member's process ran.
 #[derive(Clone, Copy, Debug)]
@@ -115,7 +115,7 @@ fn lasting_work(group: &Group<'_>) -> Vec<Instant> {
     }
     let commits: BTreeMap<&TopicPartition, Progress> =
         commits.into_iter().map(|(partition, all)| (partition, Progress::of(all))).collect();
-    let mut done: BTreeMap<(&TopicPartition, Offset, Option<RecordId>), Instant> = BTreeMap::new();
+    let mut done = Vec::new();
     for life in &group.lives {
         let counted_out: Vec<Option<Instant>> = life
             .ownerships
@@ -130,9 +130,12 @@ fn lasting_work(group: &Group<'_>) -> Vec<Instant> {
             if left.is_some_and(|left| committed.is_none_or(|committed| left < committed)) {
                 continue;
             }
-            let known = done.entry((partition, one.offset, one.record)).or_insert(at);
-            *known = if in_transactions { at.max(*known) } else { at.min(*known) };
+            done.push(((one.offset, one.record, partition), at));
         }
     }
-    done.into_values().collect()
+    done.sort_unstable();
+    let of_each_record = done.chunk_by(|one, next| one.0 == next.0);
+    let lasting =
+        of_each_record.filter_map(|times| if in_transactions { times.last() } else { times.first() });
+    lasting.map(|(_, at)| *at).collect()
 }

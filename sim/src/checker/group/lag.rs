@@ -148,8 +148,8 @@ impl Lag {
     fn of_group(group: &Group<'_>, partitions: &[TopicPartition], by_work: bool, also: LeftOut<'_>) -> Lag {
         let left_out: [LeftOut<'_>; 2] = [(group.markers(), Change::Hidden), also];
         let starts = partitions.iter().map(|one| (one, start(group, one)));
-        let positions = partitions.iter().flat_map(|one| {
-            positions(group, one, by_work).into_iter().map(move |(at, offset)| (at, one, offset))
+        let positions = partitions.iter().enumerate().flat_map(|(index, one)| {
+            positions(group, one, by_work).into_iter().map(move |(at, offset)| (at, index, offset))
         });
         Lag::behind(group.cluster, &left_out, starts, positions)
     }
@@ -164,45 +164,44 @@ impl Lag {
         let starts = (0..).zip(&reader.partitions).map(|(index, one)| (one, first(index)));
         // Of the records that one poll brings of a partition, the last says it all.
         let polls = reader.reads.chunk_by(|one, next| (one.at, one.partition) == (next.at, next.partition));
-        let positions = polls.filter_map(<[_]>::last).filter_map(|read| {
-            Some((read.at, reader.partitions.get(read.partition as usize)?, read.offset.next()))
-        });
+        let positions =
+            polls.filter_map(<[_]>::last).map(|read| (read.at, read.partition as usize, read.offset.next()));
         Lag::behind(view, &[(&hidden::markers(view), Change::Hidden)], starts, positions)
     }
 
-    /// How far somebody is behind who begins at `starts` and moves to `positions`.
-    fn behind<'a, 'b>(
+    /// How far somebody is behind who begins at `starts` and moves to `positions`, which name a partition by its index in `starts`.
+    fn behind<'a>(
         view: &ClusterView,
         left_out: &[LeftOut<'_>],
         starts: impl Iterator<Item = (&'a TopicPartition, Offset)>,
-        positions: impl Iterator<Item = (Instant, &'b TopicPartition, Offset)>,
+        positions: impl Iterator<Item = (Instant, usize, Offset)>,
     ) -> Lag {
-        let mut tracks: BTreeMap<&TopicPartition, Track> = BTreeMap::new();
-        let mut changes: Vec<(Instant, &TopicPartition, Change)> = Vec::new();
-        for (partition, committed) in starts {
-            tracks.insert(partition, Track { committed, next: committed, ..Track::default() });
+        let mut tracks: Vec<Track> = Vec::new();
+        let mut changes: Vec<(Instant, usize, Change)> = Vec::new();
+        for (index, (partition, committed)) in starts.enumerate() {
+            tracks.push(Track { committed, next: committed, ..Track::default() });
             let moves = view.partitions.get(partition).map_or(&[][..], |state| &state.readable);
-            changes.extend(moves.iter().map(|(at, to)| (*at, partition, Change::End(*to))));
+            changes.extend(moves.iter().map(|(at, to)| (*at, index, Change::End(*to))));
             for (all, change) in left_out {
                 let own = all.get(partition).into_iter().flatten();
-                changes.extend(own.map(|(at, offset)| (*at, partition, change(*offset))));
+                changes.extend(own.map(|(at, offset)| (*at, index, change(*offset))));
             }
         }
-        changes.extend(positions.map(|(at, partition, to)| (at, partition, Change::Committed(to))));
+        changes.extend(positions.map(|(at, index, to)| (at, index, Change::Committed(to))));
         changes.sort_by_key(|(at, ..)| *at);
         let mut steps: Vec<LagStep> = Vec::new();
         let mut records = 0;
-        let mut waiting: BTreeSet<(Instant, &TopicPartition)> = BTreeSet::new();
-        for (at, partition, change) in changes {
-            let Some(track) = tracks.get_mut(partition) else { continue };
+        let mut waiting: BTreeSet<(Instant, usize)> = BTreeSet::new();
+        for (at, index, change) in changes {
+            let Some(track) = tracks.get_mut(index) else { continue };
             let (before, since) = (track.records(), track.oldest());
             track.take(at, &change);
             records = records + track.records() - before;
             if track.oldest() != since {
                 if let Some(since) = since {
-                    waiting.remove(&(since, partition));
+                    waiting.remove(&(since, index));
                 }
-                waiting.extend(track.oldest().map(|since| (since, partition)));
+                waiting.extend(track.oldest().map(|since| (since, index)));
             }
             let oldest = waiting.first().map(|(since, _)| *since);
             let step = LagStep { at, records, oldest };

@@ -1,6 +1,6 @@
 //! Partitions that moved or had no owner, and records that were given twice.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tribunal_engine::config::GroupProtocol;
@@ -203,7 +203,7 @@ pub(super) fn missed(group: &Group<'_>) -> impl Iterator<Item = Instant> {
 
 /// Records processed, given again, and processed by somebody who was no member any more.
 pub(super) fn deliveries(group: &Group<'_>, figures: &mut GroupFigures) {
-    let (mut seen, mut done) = (BTreeSet::new(), BTreeSet::new());
+    let (mut seen, mut done) = (Vec::new(), Vec::new());
     for life in &group.lives {
         let expelled: Vec<Option<Instant>> = life
             .ownerships
@@ -215,12 +215,21 @@ pub(super) fn deliveries(group: &Group<'_>, figures: &mut GroupFigures) {
             .collect();
         for delivery in &life.deliveries {
             let Some(partition) = life.partition(delivery.partition) else { continue };
-            figures.redelivered += u64::from(!seen.insert((partition, delivery.offset, delivery.record)));
+            let record = (delivery.offset, delivery.record, partition);
+            seen.push(record);
             let Some(processed) = delivery.processed else { continue };
             figures.processed += 1;
-            figures.repeated += u64::from(!done.insert((partition, delivery.offset, delivery.record)));
+            done.push(record);
             let expelled = expelled.get(delivery.ownership as usize).copied().flatten();
             figures.by_zombies += u64::from(expelled.is_some_and(|at| at < processed));
         }
     }
+    figures.redelivered += repeats(seen);
+    figures.repeated += repeats(done);
+}
+
+/// How many items are equal to an earlier one.
+fn repeats(mut items: Vec<impl Ord>) -> u64 {
+    items.sort_unstable();
+    items.array_windows().filter(|[one, next]| one == next).count() as u64
 }
