@@ -29,8 +29,8 @@ def row(scenario: str, setup: Setup) -> list[str]:
 PART = Part(
     "Estimates",
     """\
-A cell reads **the estimate of `tribunal check` / a run with `--no-advice --jobs 1` = ratio**. The estimate is fitted to the lessons and to
-the production cluster on an AMD EPYC, so expect larger errors elsewhere.""",
+A cell reads **the estimate of `tribunal check` / a run with `--no-advice --jobs 1` = ratio**. The estimate is fitted to the production
+cluster and to other lessons than these. Its time is off by up to four times for a few lessons, and by more than 1.5 for one in four.""",
     f"| Row | Processor-seconds | Peak MiB |\n|---|{'--:|' * 2}",
     {"estimate-rack-loss": functools.partial(row, str(SCENARIO))} | {f"estimate-{name}": functools.partial(row, name) for name in LESSONS},
 )

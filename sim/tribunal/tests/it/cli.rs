@@ -71,7 +71,7 @@ fn check_prints_the_plan() {
         A short pause  tiny.toml
           A broker that stands still for a moment costs time and no record.
         runs         4 runs = 2 × 2 (seeds 1..2), each 3s of load and up to 5s to settle, in virtual time
-        estimate     about 600 records, 1s of CPU time, 70 MiB of memory per parallel run
+        estimate     about 600 records, 1s of CPU time, 50 MiB of memory per parallel run
         matrix       acks = 1, all
                      shown below: the variant acks=1
         cluster      Kafka 4.4, 3 brokers, 3 controllers, profile lan, protocol safe

@@ -1,6 +1,7 @@
 //! What a campaign will take, before it runs: whoever forgot a zero wants to hear it now and not in an hour.
 
 mod run;
+mod speed;
 mod work;
 
 use std::fmt;
@@ -12,6 +13,7 @@ use tribunal_scenario::{Plan, Scenario};
 use tribunal_sim::campaign::CampaignOptions;
 
 use self::run::of_run;
+use self::speed::on_this_machine;
 use super::words;
 
 /// From here on a campaign is announced.
@@ -28,7 +30,7 @@ const SCALED_RECORDS_MIN: u64 = 10_000;
 pub(super) struct Cost {
     /// Records of all runs.
     records: u64,
-    /// Processor time of all runs.
+    /// Processor time of all runs on the reference machine. Warnings and proposals go by it, so that they are the same everywhere.
     time: Duration,
     /// Memory of the largest run.
     bytes: u64,
@@ -79,7 +81,7 @@ impl Cost {
         (wall > LONG || bytes > LARGE).then(|| {
             format!(
                 "this will take about {} and {} of memory; Ctrl-C stops it with a partial result",
-                rounded(wall),
+                rounded(on_this_machine(wall)),
                 size(bytes)
             )
         })
@@ -93,7 +95,7 @@ impl Cost {
 impl fmt::Display for Cost {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let records = words::counted(usize::try_from(self.records).unwrap_or(usize::MAX), "record");
-        let (time, memory) = (rounded(self.time), size(self.bytes));
+        let (time, memory) = (rounded(on_this_machine(self.time)), size(self.bytes));
         write!(formatter, "about {records}, {time} of CPU time, {memory} of memory per parallel run")
     }
 }

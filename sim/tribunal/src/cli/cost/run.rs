@@ -1,6 +1,7 @@
 //! The processor time and the memory of one run.
 //!
-//! The factors are a least-squares fit to the lessons, `bench/large.toml` and `bench/production.toml`, in a release build on an AMD EPYC.
+//! The factors are a least-squares fit to the lessons, `bench/production.toml` and 30 generated scenarios, in a release build on the
+//! reference machine (`speed`).
 //! `bench/figures.py estimates` compares the estimates with measurements.
 
 use std::time::Duration;
@@ -11,11 +12,11 @@ use tribunal_scenario::plan::Network;
 use super::work::Work;
 
 /// How much more a request costs on the turmoil network.
-const TURMOIL: f64 = 2.45;
+const TURMOIL: f64 = 1.95;
 /// With many partitions their state leaves the processor's caches, and everything costs up to so much more.
 const BEYOND_CACHES: f64 = 1.25;
 /// With so many, half of that.
-const PARTITIONS_IN_CACHES: f64 = 100.0;
+const PARTITIONS_IN_CACHES: f64 = 21.0;
 /// So many bytes of the logs are not compressed, and are kept for the checkers.
 const PLAIN_BYTES_MAX: f64 = 64.0 * 1024.0 * 1024.0;
 
@@ -31,19 +32,20 @@ pub(super) fn of_run(plan: &Plan) -> (u64, Duration, u64) {
 }
 
 fn microseconds(work: &Work, network: Network) -> f64 {
-    let content = 3.0 * work.records + 210.0 * work.results + 2.8 * work.deliveries + 0.023 * work.bytes;
-    let start = 3_000.0 * work.nodes + 500.0 * work.partitions;
-    let busy = 5.2 * work.appends + 24.0 * work.fetches + 6.0 * work.commits + 310.0 * work.transactions;
-    let idle = 120.0 * work.node_wakeups + 80.0 * work.reader_wakeups;
+    let content = 3.4 * work.records + 270.0 * work.results + 0.9 * work.deliveries + 0.01 * work.bytes;
+    let start = 7_100.0 * work.nodes + 45.0 * work.partitions;
+    let batches = 12.3 * work.produces + 13.8 * work.appends + 18.6 * work.fetches;
+    let busy = batches + 31.0 * work.commits + 415.0 * work.transactions;
+    let idle = 53.0 * work.node_wakeups + 57.0 * work.reader_wakeups + 8.6 * work.node_seconds;
     let requests = (busy + idle) * if network == Network::Turmoil { TURMOIL } else { 1.0 };
     let misses = BEYOND_CACHES * work.partitions / (work.partitions + PARTITIONS_IN_CACHES);
     (content + start + requests) * (1.0 + misses)
 }
 
 fn memory(work: &Work) -> f64 {
-    let start = 71e6 + 70e3 * work.partitions;
-    let logs = 0.55 * work.kept_bytes + 2.15 * work.bytes.min(PLAIN_BYTES_MAX);
-    let records = 200.0 * work.records + 300.0 * work.results + 88.0 * work.deliveries;
-    let requests = 170.0 * work.appends + 810.0 * work.commits + 5_700.0 * work.transactions;
+    let start = 48e6 + 88e3 * work.partitions;
+    let logs = 0.35 * work.kept_bytes + 1.95 * work.bytes.min(PLAIN_BYTES_MAX);
+    let records = 320.0 * work.records + 280.0 * work.results + 270.0 * work.deliveries;
+    let requests = 125.0 * work.appends + 1_280.0 * work.commits + 5_100.0 * work.transactions;
     start + logs + records + requests
 }

@@ -27,9 +27,11 @@ pub(super) struct Work {
     pub(super) kept_bytes: f64,
     /// Batches, once for each replica.
     pub(super) appends: f64,
+    /// The requests of producers.
+    pub(super) produces: f64,
     /// Records, once for each table that reads them.
     pub(super) deliveries: f64,
-    /// Batches, once for each table that reads them.
+    /// The requests of readers that bring batches.
     pub(super) fetches: f64,
     /// The commits of groups after a poll.
     pub(super) commits: f64,
@@ -38,6 +40,8 @@ pub(super) struct Work {
     pub(super) node_wakeups: f64,
     /// The same for the clients that read.
     pub(super) reader_wakeups: f64,
+    /// The virtual seconds of all brokers and controllers. Some of their timers have no setting.
+    pub(super) node_seconds: f64,
     pub(super) nodes: f64,
     pub(super) partitions: f64,
 }
@@ -48,6 +52,8 @@ struct Writes<'a> {
     topic: &'a TopicName,
     config: &'a ProducerConfig,
     clients: f64,
+    /// How many keys they use. Without keys a producer fills one partition at a time, as with one.
+    keys: f64,
     records: f64,
     /// Of one record.
     bytes: f64,
@@ -84,6 +90,7 @@ impl Work {
             let nodes = f64::from(site.cluster.brokers) + f64::from(site.cluster.controllers);
             // Whoever makes heartbeats rare, to simulate days, lengthens the other waits too.
             work.node_wakeups += nodes * wakeups(site.cluster.config.broker_heartbeat_interval);
+            work.node_seconds += nodes * seconds;
             work.nodes += nodes;
             work.partitions += site.topics.iter().map(|topic| f64::from(topic.partitions)).sum::<f64>();
         }
@@ -95,25 +102,32 @@ impl Work {
         let topic = plan.topics.iter().find(|topic| topic.name == *writes.topic);
         let (partitions, replicas) =
             topic.map_or((1.0, 1.0), |topic| (f64::from(topic.partitions), f64::from(topic.replication)));
-        let (load, round_trip) = (plan.run.duration.as_secs_f64(), plan.round_trip().as_secs_f64());
-        // A batch has its first record and those that come while it waits, as far as they fit.
-        let waits = writes.config.linger.as_secs_f64() + round_trip;
-        let meanwhile = writes.records / load / (writes.clients * partitions) * waits;
+        let (brokers, round_trip) = (f64::from(plan.cluster.brokers), plan.round_trip());
+        let used = partitions.min(writes.keys);
+        let leaders = used.min(brokers);
+        let sent =
+            requests(plan, writes.records, writes.clients * leaders, writes.config.linger + round_trip);
+        // A request has a batch for each partition of its broker that got a record meanwhile, and a batch has a limit.
+        let (each, led) = (writes.records / sent.max(1.0), used / leaders);
         let fitting = (writes.config.batch_size as f64 / writes.bytes.max(1.0)).max(1.0);
-        let batches = writes.records / (1.0 + meanwhile).min(fitting);
+        let batches = (sent * led * each / (led + each - 1.0).max(1.0)).max(writes.records / fitting);
+        self.produces += sent.max(batches / led) * (1.0 + mirrors);
         self.bytes += writes.records * writes.bytes * (1.0 + mirrors);
         self.kept_bytes += writes.records * writes.kept_bytes * (1.0 + mirrors);
         self.appends += batches * replicas * (1.0 + mirrors);
         self.fetches += batches * mirrors;
         for reader in plan.clients().filter(|client| client.inputs().contains(&writes.topic)) {
             self.deliveries += writes.records;
-            self.fetches += batches;
             let (clients, mut outputs) = (f64::from(reader.count()).max(1.0), Vec::new());
+            // Its other topics share its connections.
+            let share = 1.0 / reader.inputs().len() as f64;
+            self.fetches += requests(plan, batches, partitions.min(clients * brokers * share), round_trip);
             match reader {
                 Client::Consumer(consumer) => {
                     let commit = consumer.group.as_ref().map(|group| group.commit);
                     // A member polls again when its commit has been replicated.
-                    let polls = batches / (1.0 + batches / load / clients * 2.0 * round_trip);
+                    let polls =
+                        requests(plan, batches, clients.min(partitions / share) * share, 2 * round_trip);
                     match commit {
                         Some(Commit::AfterProcessing | Commit::BeforeProcessing) => self.commits += polls,
                         Some(Commit::InTransaction) => self.transactions += polls,
@@ -138,6 +152,12 @@ impl Work {
     }
 }
 
+/// How many requests carry so many `items` over so many `connections`, if each takes what has come during a `wait`.
+fn requests(plan: &Plan, items: f64, connections: f64, wait: Duration) -> f64 {
+    let meanwhile = items * wait.div_duration_f64(plan.run.duration) / connections.max(f64::EPSILON);
+    items / (1.0 + meanwhile)
+}
+
 /// What the producers and connectors of a site write.
 fn sources(plan: &Plan) -> impl Iterator<Item = Writes<'_>> {
     let producers = plan.producers.iter().map(move |producer| {
@@ -148,6 +168,7 @@ fn sources(plan: &Plan) -> impl Iterator<Item = Writes<'_>> {
             topic: &producer.topic,
             config: &producer.config,
             clients: f64::from(producer.count).max(1.0),
+            keys: f64::from(producer.keys.distinct).max(1.0),
             records: sent_by_each(plan, producer) * f64::from(producer.count),
             bytes,
             kept_bytes: bytes * (KEPT_OF_VALUE + random),
@@ -162,6 +183,7 @@ fn sources(plan: &Plan) -> impl Iterator<Item = Writes<'_>> {
             topic: connector.topics.first()?,
             config: client.producer()?.0,
             clients: 1.0,
+            keys: f64::INFINITY,
             records: snapshot + rows * load / workload.interval.as_secs_f64().max(1e-6),
             bytes: BYTES_OF_CHANGE,
             kept_bytes: BYTES_OF_CHANGE * KEPT_OF_VALUE,

@@ -10,6 +10,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use expect_test::expect_file;
+use regex_lite::Regex;
 
 use super::{pages, read, root};
 use crate::command::folder;
@@ -48,6 +49,12 @@ fn sample(page: &str, opening: &str, printed: &str) -> String {
     lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
 }
 
+/// An estimate of time depends on the machine, so a sample gets that of the page's `block`.
+fn with_time_of(block: &str, sample: &str) -> String {
+    let time = Regex::new(r"\d+[smh] of CPU time").expect("a pattern");
+    time.find(block).map_or(sample.into(), |own| time.replace(sample, own.as_str())).into_owned()
+}
+
 fn run(page: &str) {
     let directory = folder(&format!("manual-{}", page.replace('/', "-")));
     let text = read(page);
@@ -64,7 +71,8 @@ fn run(page: &str) {
             if let Some(command) = attribute(opening, "of") {
                 printed = Some(shell(page, &directory, command));
             }
-            block = sample(page, opening, printed.as_deref().expect("a command before its sample"));
+            let sample = sample(page, opening, printed.as_deref().expect("a command before its sample"));
+            block = with_time_of(&block, &sample);
         } else if let Some(name) = attribute(opening, "file") {
             let file = directory.join(name);
             fs::create_dir_all(file.parent().expect("a directory")).expect("created");
