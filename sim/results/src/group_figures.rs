@@ -24,6 +24,8 @@ pub struct GroupFigure {
     pub is_of_impact: bool,
     is_standstill: bool,
     is_of_capacity: bool,
+    /// Its value where `print` leaves it out as unremarkable.
+    print_anyway: Print,
     /// For one that leads: of several groups, the worst has the highest.
     pub badness: Badness,
     /// Its value in words; `None` if nothing of the kind happened.
@@ -47,6 +49,14 @@ impl GroupFigure {
     #[must_use]
     pub fn applies_to(&self, artifact: &RunArtifact) -> bool {
         !self.is_of_capacity || !artifact.is_scaled()
+    }
+
+    /// Its value for one of `all` groups. It is never left out while a better one is shown, which would then seem the worst.
+    #[must_use]
+    pub fn print_among(&self, group: &GroupFigures, all: &[GroupFigures]) -> Option<String> {
+        let is_better = |other: &GroupFigures| (self.badness)(other) < (self.badness)(group);
+        let has_better = || all.iter().any(|other| is_better(other) && (self.print)(other).is_some());
+        (self.print)(group).or_else(|| (self.print_anyway)(group).filter(|_| has_better()))
     }
 
     /// The setting that decided this figure of a group.
@@ -91,11 +101,14 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
     beside("max lag in time", "", |group| group.max_lag_age_ns.map(format::duration)).of_capacity(),
     beside("fell behind", "lag caused by slow processing", |group| group.fell_behind.map(records))
         .of_capacity(),
-    beside("peak lag", "records that waited to be processed, worst run", |group| {
-        catch_up::shown(group).map(|backlog| records(backlog.peak_lag))
-    })
-    .leading(|group| Some(group.backlog?.peak_lag))
-    .of_capacity(),
+    GroupFigure {
+        print_anyway: |group| Some(records(group.backlog?.peak_lag)),
+        ..beside("peak lag", "records that waited to be processed, worst run", |group| {
+            catch_up::shown(group).map(|backlog| records(backlog.peak_lag))
+        })
+        .leading(|group| Some(group.backlog?.peak_lag))
+        .of_capacity()
+    },
     beside("backlog gone", "worst run", |group| catch_up::shown(group).map(catch_up::gone))
         .leading(|group| Some(group.backlog?.catch_up_ns.unwrap_or(u64::MAX)))
         .of_capacity(),
@@ -117,6 +130,7 @@ const fn beside(name: &'static str, detail: &'static str, print: Print) -> Group
         is_of_impact: false,
         is_standstill: false,
         is_of_capacity: false,
+        print_anyway: |_| None,
         badness: |_| None,
         print,
     }

@@ -259,7 +259,10 @@ fn group_rows(artifact: &RunArtifact) -> Vec<FigureRow> {
         let note = figure.setting(group).map(|setting| format!("the group waited for {setting}"));
         Some(FigureCell {
             note,
-            ..FigureCell::new((figure.print)(group)?, (figure.badness)(group).unwrap_or(0))
+            ..FigureCell::new(
+                figure.print_among(group, &variant.figures.groups)?,
+                (figure.badness)(group).unwrap_or(0),
+            )
         })
     });
     // That no record is behind or reprocessed goes without saying.

@@ -44,3 +44,50 @@ fn the_terminal_shows_the_backlog_and_the_throughput_that_the_json_has() {
     }
     assert!(!said.contains("depot: throughput"), "{said}");
 }
+
+#[test]
+fn the_worst_peak_lag_may_be_that_of_a_group_that_catches_up_at_once() {
+    let folder = folder("worst-peak-lag");
+    let scenario = r#"
+        format = 1
+        name = "Three groups"
+        run = { duration = "12s", seeds = "1..1" }
+        cluster.config = { "group.initial.rebalance.delay.ms" = 0 }
+        topic.orders.partitions = 1
+        producer.shop = { topic = "orders", rate = "100/s" }
+        consumer.paused = { topics = ["orders"], members = 1 }
+        consumer.slow = { topics = ["orders"], members = 1, work = "14ms", config = { "max.poll.records" = 10 } }
+        consumer.fast = { topics = ["orders"], members = 1 }
+        fault.pause = { at = "2s", action = "pause", target = "consumer paused", for = "7s" }
+    "#;
+    std::fs::write(folder.join("lag.toml"), scenario).expect("written");
+    let said = done(&folder, "run lag.toml --no-advice --no-report");
+    let row = |figure: &str| said.lines().find(|line| line.contains(figure)).unwrap_or_default();
+    assert!(row("groups: peak lag").ends_with("(paused)"), "{said}");
+    assert!(row("groups: backlog gone").ends_with("(slow)"), "{said}");
+}
+
+#[test]
+fn a_group_has_not_waited_for_records_that_got_the_offsets_of_lost_ones() {
+    let folder = folder("offsets-used-again");
+    let scenario = r#"
+        format = 1
+        name = "An unclean election"
+        expect = []
+        run = { duration = "35s", seeds = "1..1" }
+        cluster.config = { "replica.lag.time.max.ms" = 2000, "broker.session.timeout.ms" = 3000, "broker.heartbeat.interval.ms" = 500 }
+        topic.orders = { replicas = [[1, 2]], config = { "unclean.leader.election.enable" = true } }
+        producer.shop = { topic = "orders", rate = "20/s" }
+        consumer.billing = { topics = ["orders"], members = 1, config = { "auto.offset.reset" = "earliest" } }
+        fault.follower = { at = "5s", action = "restart", target = "broker 2", for = "21s" }
+        fault.leader = { at = "25s", action = "crash", target = "broker 1", for = "8s" }
+    "#;
+    std::fs::write(folder.join("unclean.toml"), scenario).expect("written");
+    let json = done(&folder, "run unclean.toml --no-advice --no-report --json");
+    let results: serde_json::Value = serde_json::from_str(&json).expect("JSON");
+    let figures = &results["variants"][0]["figures"];
+    assert!(figures["lost"].as_u64() > Some(300), "{figures}");
+    let clients = figures["impact"]["whole"]["clients"].as_array().expect("clients");
+    let group = clients.iter().find(|client| client["name"] == "billing").expect("the group");
+    assert!(group["stop"]["length_ns"].as_u64() < Some(8_000_000_000), "{group}");
+}

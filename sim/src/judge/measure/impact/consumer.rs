@@ -31,17 +31,21 @@ fn facts_of(site: Site<'_>, handled: Handled<'_>) -> Facts {
     for (queue, (partition, mut all)) in (0..).zip(handled) {
         all.retain(|(_, record, _)| record.is_none_or(|record| !site.run.history.is_probe(record)));
         all.sort();
-        let readable = site.readable(partition);
+        let (readable, first) = (site.readable(partition), facts.work.len());
         for times in all.chunk_by(|one, next| (one.0, one.1) == (next.0, next.1)) {
-            let (offset, _, at) = times[0];
+            let (offset, record, at) = times[0];
+            let sent = record.and_then(|record| site.run.history.send(record)).map(|send| send.invoked);
+            let due = readable.times(offset).find(|due| sent <= Some(*due));
             facts.work.push(Work {
-                due: readable(offset).map_or(at, |due| due.min(at)),
+                due: due.map_or(at, |due| due.min(at)),
                 until: at,
                 queue,
                 end: End::Done,
             });
             facts.harm.extend(times[1..].iter().map(|(.., at)| (Harm::Repeated, When::At(*at), 1)));
         }
+        // Records that got the offsets of lost ones come after those.
+        facts.work[first..].sort_by_key(|work| work.due);
     }
     facts
 }
@@ -229,7 +233,7 @@ fn add_skipped(site: Site<'_>, group: &Group<'_>, facts: &mut Facts) {
             let next = given.range(offset..).next();
             let at = next.and_then(|(its, (first, taken))| if its == offset { *taken } else { Some(*first) });
             facts.harm.push((Harm::Skipped, at.map_or(When::Unknown, When::At), 1));
-            let due = readable(*offset).filter(|_| !processed.contains(offset));
+            let due = readable.first(*offset).filter(|_| !processed.contains(offset));
             facts.work.extend(due.map(|due| Work { due, until: due, queue: 0, end: End::GivenUp }));
         }
     }

@@ -9,6 +9,7 @@ mod consumer;
 mod mirror;
 mod periods;
 mod producer;
+mod readable;
 mod steady;
 mod stream;
 mod work;
@@ -20,13 +21,13 @@ pub use work::has_grown;
 
 use periods::Periods;
 use tribunal_engine::id::TopicPartition;
-use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_results::artifact::{Behind, ClientImpact, ClientKind, Impact};
 use tribunal_scenario::plan::Client;
 use tribunal_scenario::{Guarantee, Plan};
 use work::Work;
 
+use self::readable::Readable;
 use super::{Measured, Span};
 use crate::checker::{Case, Recovery};
 use crate::run::RunOutcome;
@@ -232,11 +233,8 @@ impl Site<'_> {
         failure.filter(|_| self.recovered().is_some_and(|recovered| Some(recovered) <= at)).cloned()
     }
 
-    /// When consumers could first read each offset of a partition.
-    fn readable(self, partition: &TopicPartition) -> impl Fn(Offset) -> Option<Instant> + use<> {
-        let moves = self.run.view.partitions.get(partition).into_iter().flat_map(|state| &state.readable);
-        let progress = crate::evidence::history::Progress::of(moves.copied());
-        move |offset| progress.passed(offset)
+    fn readable(self, partition: &TopicPartition) -> Readable {
+        Readable::of(self.run.view.partitions.get(partition).map_or(&[], |state| &state.readable))
     }
 
     /// The violations of a guarantee that `harm` chooses, each at the time at which its record could first be read.
@@ -250,7 +248,7 @@ impl Site<'_> {
         let chosen = violations.filter_map(|violation| {
             let harm = harm(&violation.case)?;
             let at = violation.partition.as_ref().zip(violation.offset).and_then(|(partition, offset)| {
-                readable.entry(partition).or_insert_with(|| self.readable(partition))(offset)
+                readable.entry(partition).or_insert_with(|| self.readable(partition)).first(offset)
             });
             Some((harm, at.map_or(When::Unknown, When::At), 1))
         });

@@ -81,7 +81,10 @@ fn uncommitted(site: Site<'_>) -> Vec<Work> {
     for (partition, state) in partitions {
         let readable = site.readable(partition);
         work.extend(
-            state.appends.iter().map(|one| Work::new(0, one.at, readable(one.batch.last), site.measured.end)),
+            state
+                .appends
+                .iter()
+                .map(|one| Work::new(0, one.at, readable.first(one.batch.last), site.measured.end)),
         );
     }
     work.sort_by_key(|one| one.due);

@@ -34,7 +34,8 @@ pub(super) fn facts(site: Site<'_>, table: &StreamPlan) -> Facts {
         for (offset, _) in
             log.iter().filter(|(offset, _)| !probes.contains(&(partition, Some(Offset(*offset)))))
         {
-            let Some(due) = readable(Offset(*offset)) else { continue };
+            // These are the logs as they ended.
+            let Some(due) = readable.times(Offset(*offset)).next_back() else { continue };
             facts.work.push(match history.journal.first_processed(partition, *offset) {
                 _ if committed <= *offset => Work::new(queue, due, None, measured.end),
                 None => Work { due, until: due, queue, end: End::GivenUp },
