@@ -30,7 +30,8 @@ PART = Part(
     "Estimates",
     """\
 A cell reads **the estimate of `tribunal check` / a run with `--no-advice --jobs 1` = ratio**. The estimate is fitted to the production
-cluster and to other lessons than these. Its time is off by up to four times for a few lessons, and by more than 1.5 for one in four.""",
+cluster and to other lessons than these. Its time is off by more than 1.5 for one lesson in four. It is several times too high
+for long transactions, and too low for gzip and compaction. Memory can be twice the estimate when a replaced disk is filled again.""",
     f"| Row | Processor-seconds | Peak MiB |\n|---|{'--:|' * 2}",
     {"estimate-rack-loss": functools.partial(row, str(SCENARIO))} | {f"estimate-{name}": functools.partial(row, name) for name in LESSONS},
 )

@@ -125,8 +125,8 @@ fn two_digits(number: u64) -> u64 {
 fn rounded(time: Duration) -> String {
     let seconds = time.saturating_add(Duration::from_millis(500)).as_secs().max(1);
     let unit = match seconds {
-        0..180 => 1,
-        180..10_800 => 60,
+        0..600 => 1,
+        600..10_800 => 60,
         _ => 3_600,
     };
     show(Duration::from_secs(two_digits(seconds.saturating_add(unit / 2) / unit).saturating_mul(unit)))

@@ -12,11 +12,11 @@ use tribunal_scenario::plan::Network;
 use super::work::Work;
 
 /// How much more a request costs on the turmoil network.
-const TURMOIL: f64 = 1.95;
+const TURMOIL: f64 = 1.85;
 /// With many partitions their state leaves the processor's caches, and everything costs up to so much more.
-const BEYOND_CACHES: f64 = 1.25;
+const BEYOND_CACHES: f64 = 1.56;
 /// With so many, half of that.
-const PARTITIONS_IN_CACHES: f64 = 21.0;
+const PARTITIONS_IN_CACHES: f64 = 36.0;
 /// So many bytes of the logs are not compressed, and are kept for the checkers.
 const PLAIN_BYTES_MAX: f64 = 64.0 * 1024.0 * 1024.0;
 
@@ -32,11 +32,11 @@ pub(super) fn of_run(plan: &Plan) -> (u64, Duration, u64) {
 }
 
 fn microseconds(work: &Work, network: Network) -> f64 {
-    let content = 3.4 * work.records + 270.0 * work.results + 0.9 * work.deliveries + 0.01 * work.bytes;
-    let start = 7_100.0 * work.nodes + 45.0 * work.partitions;
-    let batches = 12.3 * work.produces + 13.8 * work.appends + 18.6 * work.fetches;
-    let busy = batches + 31.0 * work.commits + 415.0 * work.transactions;
-    let idle = 53.0 * work.node_wakeups + 57.0 * work.reader_wakeups + 8.6 * work.node_seconds;
+    let content = 3.4 * work.records + 290.0 * work.results + 0.9 * work.deliveries + 0.01 * work.bytes;
+    let start = 7_000.0 * work.nodes + 41.0 * work.partitions;
+    let batches = 11.6 * work.produces + 15.4 * work.appends + 20.5 * work.fetches;
+    let busy = batches + 37.0 * work.commits + 435.0 * work.transactions;
+    let idle = 63.0 * work.node_wakeups + 47.0 * work.reader_wakeups + 9.1 * work.node_seconds;
     let requests = (busy + idle) * if network == Network::Turmoil { TURMOIL } else { 1.0 };
     let misses = BEYOND_CACHES * work.partitions / (work.partitions + PARTITIONS_IN_CACHES);
     (content + start + requests) * (1.0 + misses)
