@@ -5,10 +5,11 @@
 
 #![expect(clippy::disallowed_types, reason = "the clock decides only the time that is printed")]
 
+use std::panic::{catch_unwind, resume_unwind};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use tribunal_sim::run::{RunOptions, run};
+use tribunal_sim::run::{Interrupted, RunOptions, run};
 
 const PROBE: &str = include_str!("probe.toml");
 /// What a run of it takes on the reference machine.
@@ -28,7 +29,16 @@ pub(super) fn on_this_machine(time: Duration) -> Duration {
     if time < WORTH_PROBING {
         return time;
     }
-    stretched(time, *SLOWNESS.get_or_init(|| probe(time / 100).div_duration_f64(PROBE_ON_REFERENCE)))
+    stretched(time, *SLOWNESS.get_or_init(|| slowness(time / 100)))
+}
+
+fn slowness(budget: Duration) -> f64 {
+    match catch_unwind(|| probe(budget)) {
+        Ok(time) => time.div_duration_f64(PROBE_ON_REFERENCE),
+        // The command goes on, to end as it does after any Ctrl-C.
+        Err(panic) if panic.is::<Interrupted>() => 1.0,
+        Err(panic) => resume_unwind(panic),
+    }
 }
 
 fn stretched(time: Duration, slowness: f64) -> Duration {
