@@ -76,6 +76,20 @@ pub enum CaptureBug {
     SkipBetweenSnapshotAndStream,
 }
 
+/// What a node gets wrong when it rebuilds its state from a snapshot or a log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum LoadingBug {
+    /// Nothing.
+    #[default]
+    None,
+    /// Snapshots of the metadata lack the eligible leader replicas.
+    EligibleReplicasNotInSnapshot,
+    /// A group coordinator loads committed offsets without their leader epochs.
+    OffsetEpochNotLoaded,
+    /// A transaction coordinator takes the last change of a transaction for its start.
+    TransactionStartNotLoaded,
+}
+
 /// How the metadata quorum keeps what it has committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum QuorumMemory {
@@ -381,6 +395,12 @@ pub struct ProtocolVariant {
     pub pending_offsets: Guard,
     /// The end of a transaction is answered when its offsets are settled (KAFKA-17507).
     pub offsets_settled: Guard,
+    /// A leader removes followers that lag from the ISR, also those that the controller has not fenced.
+    pub isr_shrink: Guard,
+    /// A leader accepts writes while it waits for the controller to change the ISR.
+    pub writes_during_isr_change: Guard,
+    /// The bug in rebuilding state.
+    pub loading: LoadingBug,
     /// The bug of stream processing applications.
     pub streams: StreamsBug,
     /// The bug of connectors that capture a database.
@@ -433,6 +453,9 @@ impl ProtocolVariant {
         marker_compaction: Guard::On,
         pending_offsets: Guard::On,
         offsets_settled: Guard::On,
+        isr_shrink: Guard::On,
+        writes_during_isr_change: Guard::On,
+        loading: LoadingBug::None,
         streams: StreamsBug::None,
         capture: CaptureBug::None,
         mirror: MirrorBug::None,
@@ -683,6 +706,31 @@ impl ProtocolVariant {
             "no-directory-id",
             ProtocolVariant { directory_id: Guard::Off, ..Self::SAFE },
             "a controller that restarted with an empty disk votes as if it still had its data (KIP-853)",
+        ),
+        (
+            "lagging-follower-stays-in-isr",
+            ProtocolVariant { isr_shrink: Guard::Off, ..Self::SAFE },
+            "a leader never shrinks the ISR, so writes wait for a follower that only the controller can still reach",
+        ),
+        (
+            "writes-refused-during-isr-change",
+            ProtocolVariant { writes_during_isr_change: Guard::Off, ..Self::SAFE },
+            "a leader returns NOT_ENOUGH_REPLICAS while an ISR change is pending, although the ISR is large enough",
+        ),
+        (
+            "snapshot-omits-eligible-replicas",
+            ProtocolVariant { loading: LoadingBug::EligibleReplicasNotInSnapshot, ..Self::SAFE },
+            "a controller writes metadata snapshots without the eligible leader replicas",
+        ),
+        (
+            "offset-epoch-not-loaded",
+            ProtocolVariant { loading: LoadingBug::OffsetEpochNotLoaded, ..Self::SAFE },
+            "a new group coordinator loads committed offsets without their leader epochs, so consumers cannot detect truncation",
+        ),
+        (
+            "transaction-start-not-loaded",
+            ProtocolVariant { loading: LoadingBug::TransactionStartNotLoaded, ..Self::SAFE },
+            "a new transaction coordinator counts a transaction's timeout from its last change instead of its start",
         ),
         (
             "operator-time-forgotten",

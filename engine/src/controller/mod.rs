@@ -50,7 +50,7 @@ use crate::offset::Offset;
 use crate::quorum::{Committed, Quorum, QuorumError, QuorumSettings};
 use crate::rng::Rng;
 use crate::time::{Instant, Now};
-use crate::variant::ProtocolVariant;
+use crate::variant::{LoadingBug, ProtocolVariant};
 use crate::wire::{Reached, api_versions};
 
 /// Why a part of a request is refused: the code and a sentence for a person.
@@ -353,7 +353,7 @@ impl Controller {
             }
         }
         if self.quorum.wants_snapshot(now) {
-            self.quorum.write_snapshot(now, self.committed.records(), effects);
+            self.quorum.write_snapshot(now, self.snapshot_records(), effects);
         }
         if self.active.is_none() && self.quorum.active_epoch().is_some() {
             self.active = self.quorum.active_epoch();
@@ -368,6 +368,18 @@ impl Controller {
         }
         self.has_metadata = self.has_metadata || self.active.is_some() || self.quorum.is_relied_on();
         self.release(effects);
+    }
+
+    fn snapshot_records(&self) -> Vec<MetadataRecord> {
+        let mut records = self.committed.records();
+        if self.settings.variant.loading == LoadingBug::EligibleReplicasNotInSnapshot {
+            for record in &mut records {
+                if let MetadataRecord::Partition { state, .. } = record {
+                    state.elr.clear();
+                }
+            }
+        }
+        records
     }
 
     /// Applies what is committed. The log comes from files, which may have been put together from parts that do not belong

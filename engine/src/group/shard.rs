@@ -11,6 +11,7 @@ use super::record::{ConsumerRecord, Record};
 use super::stored::Stored;
 use super::{Caller, Continuation, Outcome, Then, Ticket, Turn, Write};
 use crate::config::GroupConfig;
+use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::Event;
 use crate::id::ProducerId;
@@ -19,7 +20,7 @@ use crate::message::{
     LeavingMember, LeftMember, Response, SyncGroupRequest,
 };
 use crate::time::{Instant, Now};
-use crate::variant::ProtocolVariant;
+use crate::variant::{LoadingBug, ProtocolVariant};
 
 /// The first version of SyncGroup that must name the protocol (KIP-559).
 const PROTOCOL_NAMED: i16 = 5;
@@ -106,6 +107,16 @@ impl Shard {
             Record::Consumer { group, record } => self.replayed_consumer(group, record),
             Record::Offset { .. } => {}
         }
+    }
+
+    /// A record as this coordinator reads it from the log.
+    pub(crate) fn as_loaded(&self, mut record: Record) -> Record {
+        if self.variant.loading == LoadingBug::OffsetEpochNotLoaded
+            && let Record::Offset { value: Some(value), .. } = &mut record
+        {
+            value.leader_epoch = LeaderEpoch::NONE;
+        }
+        record
     }
 
     /// A group that nothing is stored of, and that nobody is about to join, is none.

@@ -254,6 +254,13 @@ impl Replica {
         self.leader().is_ok_and(|leader| leader.isr.len() < self.effective_min_isr(leader))
     }
 
+    /// True if a write with acks=all gets NOT_ENOUGH_REPLICAS.
+    pub(crate) fn refuses_acks_all(&self) -> bool {
+        self.is_under_min_isr()
+            || self.settings.variant.writes_during_isr_change == Guard::Off
+                && self.leader().is_ok_and(|leader| leader.proposal.is_some())
+    }
+
     fn waits_for_min_isr(&self, leader: &Leader) -> bool {
         leader.isr.len() < self.effective_min_isr(leader) && self.settings.variant.strict_min_isr == Guard::On
     }
@@ -430,9 +437,9 @@ impl Replica {
     /// Proposes the ISR without its members that have not caught up for `replica.lag.time.max.ms`.
     pub fn maybe_shrink_isr(&mut self, now: Now, metadata: &MetadataImage, effects: &mut Effects) {
         let lag_time_max = self.settings.lag_time_max;
-        let leader_end = self.log.end_offset();
+        let (leader_end, shrinks) = (self.log.end_offset(), self.settings.variant.isr_shrink);
         let Ok(leader) = self.leader_mut() else { return };
-        if leader.proposal.is_some() {
+        if leader.proposal.is_some() || shrinks == Guard::Off {
             return;
         }
         let in_sync = |member: &IsrMember| {

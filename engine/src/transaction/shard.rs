@@ -14,7 +14,7 @@ use crate::message::{
     PartitionsToAdd, TransactionOutcome,
 };
 use crate::time::{Duration, Instant, Now, Timestamp};
-use crate::variant::{FirstEpoch, Guard, ProtocolVariant};
+use crate::variant::{FirstEpoch, Guard, LoadingBug, ProtocolVariant};
 
 /// How long after a write that failed the end of a transaction is tried to be noted again.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
@@ -97,6 +97,16 @@ impl Shard {
     #[must_use]
     pub fn with_variant(self, variant: ProtocolVariant) -> Shard {
         Shard { variant, ..self }
+    }
+
+    /// A record as this coordinator reads it from the log.
+    pub(crate) fn as_loaded(&self, mut record: Record) -> Record {
+        if self.variant.loading == LoadingBug::TransactionStartNotLoaded
+            && let Some(value) = record.value.as_mut().filter(|value| value.state == State::Ongoing)
+        {
+            value.started = value.updated;
+        }
+        record
     }
 
     /// Takes in a record of the log: the only way in which what is stored changes.

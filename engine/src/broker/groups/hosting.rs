@@ -60,7 +60,7 @@ impl hosting::Shard for Shard {
                 Ok(Some(record)) if batch.is_transactional() => {
                     self.replay_in_transaction(batch.producer_id(), &record);
                 }
-                Ok(Some(record)) => self.replay(&record),
+                Ok(Some(record)) => self.replay(&self.as_loaded(record)),
                 Ok(None) => {}
                 Err(error) => skipped.push((record.offset, error.to_string())),
             }

@@ -146,7 +146,7 @@ impl Broker {
             return Err(ErrorCode::InvalidTopicException.into());
         }
         let batch = checked.check(part, &replica.config(), version, now.wall)?;
-        if acks == Acks::All && replica.is_under_min_isr() {
+        if acks == Acks::All && replica.refuses_acks_all() {
             return Err(ErrorCode::NotEnoughReplicas.into());
         }
         if batch.is_transactional() {

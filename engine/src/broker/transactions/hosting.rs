@@ -53,7 +53,7 @@ impl hosting::Shard for Shard {
             let record = record?;
             let Some(key) = record.key else { continue };
             match Record::decode(key, record.value) {
-                Ok(Some(known)) => self.replay(&known),
+                Ok(Some(known)) => self.replay(&self.as_loaded(known)),
                 Ok(None) => {}
                 Err(error) => skipped.push((record.offset, error)),
             }
