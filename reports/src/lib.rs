@@ -10,4 +10,6 @@ mod embed;
 mod page;
 
 pub use embed::{REPORT_BYTES_MAX, extract};
-pub use page::{favicon, render, render_application, render_finding, render_load_test, render_swarm, title};
+pub use page::{
+    favicon, render, render_application, render_finding, render_load_test, render_outage, render_swarm, title,
+};

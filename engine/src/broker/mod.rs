@@ -298,6 +298,27 @@ impl Broker {
         &self.image
     }
 
+    /// The end of the metadata log that it has applied.
+    #[must_use]
+    pub fn metadata_end(&self) -> Offset {
+        self.metadata_fetch.next_offset
+    }
+
+    /// What it has of a partition of `__consumer_offsets`, once it has loaded that.
+    #[must_use]
+    pub fn stored_groups(&self, index: PartitionIndex) -> Option<&group::Stored> {
+        Some(self.groups.shards.hosted.get(&index)?.shard().ok()?.stored())
+    }
+
+    /// The same of `__transaction_state`, by `transactional.id`.
+    #[must_use]
+    pub fn stored_transactions(
+        &self,
+        index: PartitionIndex,
+    ) -> Option<&BTreeMap<String, transaction::Transaction>> {
+        Some(self.transactions.shards.hosted.get(&index)?.shard().ok()?.stored())
+    }
+
     /// Whether it has the metadata, with its own registration of this boot, and may lead.
     #[must_use]
     pub fn serves(&self) -> bool {

@@ -192,6 +192,12 @@ impl Controller {
         if self.active.is_some() { &self.image } else { &self.committed }
     }
 
+    /// The committed metadata, and the end of the log that it stands for.
+    #[must_use]
+    pub fn committed(&self) -> (&MetadataImage, Offset) {
+        (&self.committed, self.quorum.applied())
+    }
+
     /// Its voter.
     #[must_use]
     pub fn quorum(&self) -> &Quorum {

@@ -71,6 +71,14 @@ pub trait Observer<M> {
     fn note(&self, now: Now, event: &Event);
     /// The machine after a step.
     fn stepped(&self, now: Now, machine: &M);
+    /// Whether [`Observer::takes`] and [`Observer::performs`] are called. It is asked once.
+    fn sees_steps(&self) -> bool {
+        false
+    }
+    /// An input, and the machine before it.
+    fn takes(&self, _input: &Input, _machine: &M) {}
+    /// An effect before it is performed, and the machine after the whole step.
+    fn performs(&self, _effect: &Effect, _machine: &M) {}
     /// Who may interfere with requests. It is asked once for each connection.
     fn interceptor(&self) -> Option<Rc<dyn Interceptor>> {
         None
@@ -105,6 +113,7 @@ pub struct Node<P: Platform, M: Machine> {
     limits: ConnectionLimits,
     listener: Listener,
     observer: Rc<dyn Observer<M>>,
+    shows_steps: bool,
     inbox: Mailbox<Mail>,
     connections: Rc<Connections>,
     gate: Rc<Gate>,
@@ -137,6 +146,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             frame_bytes_max,
             limits: ConnectionLimits::none(),
             listener,
+            shows_steps: observer.sees_steps(),
             observer,
             preparing: Preparing::new(inbox.clone()),
             inbox,
@@ -304,6 +314,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
 
     fn step_at(&mut self, now: Now, input: Input) {
         let mut effects = std::mem::take(&mut self.effects);
+        if self.shows_steps {
+            self.observer.takes(&input, &self.machine);
+        }
         self.machine.step(now, input, &mut effects);
         if cfg!(debug_assertions) {
             self.machine.invariants();
@@ -314,6 +327,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
     }
 
     fn perform(&mut self, now: Now, effect: &mut Effect) {
+        if self.shows_steps {
+            self.observer.performs(effect, &self.machine);
+        }
         match *effect {
             Effect::Respond { ref context, ref mut response } => {
                 self.answer(context.connection, Answer::Done(context.correlation, response.take()));

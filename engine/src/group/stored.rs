@@ -60,6 +60,14 @@ impl StoredGroup {
         converted.into_iter().chain([Event::GroupLoaded { group: name.to_owned(), epoch, members, stable }])
     }
 
+    /// What any coordinator has of it, however far its log was compacted.
+    #[must_use]
+    pub fn without_history(&self) -> StoredGroup {
+        let mut group = self.clone();
+        group.consumer.iter_mut().for_each(ConsumerGroup::forget_history);
+        group
+    }
+
     fn is_forgotten(&self) -> bool {
         self.metadata.is_none() && self.consumer.is_none() && self.offsets.is_empty()
     }
@@ -162,6 +170,11 @@ impl Stored {
     #[must_use]
     pub fn group(&self, name: &str) -> Option<&StoredGroup> {
         self.groups.get(name)
+    }
+
+    /// The partitions in which a group has offsets of open transactions.
+    pub fn pending_partitions(&self, group: &str) -> impl Iterator<Item = &TopicPartition> {
+        self.pending.partitions_of(group)
     }
 
     /// All groups, by name.

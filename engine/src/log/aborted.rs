@@ -121,6 +121,11 @@ impl PartitionLog {
         self.aborted.within(from, end).collect()
     }
 
+    /// Every aborted transaction that it knows: the producer, the first record and the marker.
+    pub fn aborted_transactions(&self) -> impl Iterator<Item = (ProducerId, Offset, Offset)> {
+        self.aborted.0.iter().map(|aborted| (aborted.producer, aborted.first, aborted.last))
+    }
+
     /// A transaction has ended in the active segment.
     pub(super) fn note_ended(&mut self, ended: &EndedTransaction, io: &mut LogIo) {
         if ended.commit {

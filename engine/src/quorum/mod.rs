@@ -212,6 +212,11 @@ impl Quorum {
         self.high_watermark
     }
 
+    /// End of what [`Quorum::take_committed`] has handed out.
+    pub(crate) fn applied(&self) -> Offset {
+        self.applied
+    }
+
     /// Appends records as one batch, all or nothing. They are committed when the high watermark passes them.
     ///
     /// # Panics

@@ -36,7 +36,7 @@ pub use application::render_application;
 use base64::Engine as _;
 pub use load::render_load_test;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-pub use swarm::{render_finding, render_swarm};
+pub use swarm::{render_finding, render_outage, render_swarm};
 use tribunal_results::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 use tribunal_results::headline::{Headline, failed_run, headline};
 

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use tribunal_results::artifact::RunArtifact;
 use tribunal_results::format;
-use tribunal_results::swarm::{Finding, Swarm};
+use tribunal_results::swarm::{Finding, Small, Swarm};
 
 use super::parts::{class, command, command_on_file, numbers, table, with_code, words};
 use super::{document, favicon, page, script};
@@ -25,17 +25,33 @@ pub fn render_finding(artifact: &RunArtifact, number: usize, finding: &Finding) 
     page(artifact, &html! { p.tried { (link) ", from world " (finding.world) ": " (named(finding)) } })
 }
 
+/// The same for the worst outage, which was in this world.
+#[must_use]
+pub fn render_outage(artifact: &RunArtifact, world: u64) -> String {
+    page(
+        artifact,
+        &html! { p.tried { a href="../report.html#outage" { "The worst outage of the swarm" } ", from world " (world) } },
+    )
+}
+
 fn finding(swarm: &Swarm, number: usize, finding: &Finding) -> Markup {
     html! {
         h3 id=(format!("finding-{number}")) { (number) ". " (named(finding)) }
         p { "In world " (finding.world) ": " (finding.example) }
         p.muted { (finding.worlds.in_words()) "." @if !finding.also.is_empty() { " Also in some of these: " (finding.also.join("; ")) "." } }
-        @if let Some(small) = &finding.small {
-            p { "Shrunk to " (small.size) ": " a href=(format!("{}/report.html", small.directory)) { "the report of finding " (number) } "." }
+        (scenario(swarm, finding.world, finding.small.as_ref(), &format!("finding {number}")))
+    }
+}
+
+/// The small scenario of a world, or else how to get the whole one.
+fn scenario(swarm: &Swarm, world: u64, small: Option<&Small>, name: &str) -> Markup {
+    html! {
+        @if let Some(small) = small {
+            p { "Shrunk to " (small.size) ": " a href=(format!("{}/report.html", small.directory)) { "the report of " (name) } "." }
             details { summary { (small.directory) "/scenario.toml" } div.scroll tabindex="0" { pre { (small.scenario) } } }
             (command_on_file(&format!("tribunal replay {}/scenario.toml", small.directory)))
         } @else {
-            (command(&swarm.print_command(finding.world)))
+            (command(&swarm.print_command(world)))
         }
     }
 }
@@ -71,6 +87,13 @@ pub fn render_swarm(swarm: &Swarm) -> String {
                     h2 { "Findings" }
                     p.shows { "Worlds are grouped by their most severe finding. The one with the fewest faults is the example." }
                     @for (index, one) in swarm.findings.iter().enumerate() { (finding(swarm, index + 1, one)) }
+                }
+            }
+            @if let Some(outage) = &swarm.outage {
+                section id="outage" {
+                    h2 { "Worst outage" }
+                    p { "In world " (outage.world) ": " (outage.example) }
+                    (scenario(swarm, outage.world, outage.small.as_ref(), "the outage"))
                 }
             }
             @if !swarm.open.is_empty() {

@@ -1,5 +1,7 @@
 //! The result of `tribunal swarm`: the data of `swarm.json`, and the sentences that the page and the terminal share.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::artifact::Outcome;
@@ -40,6 +42,9 @@ pub struct Swarm {
     pub hash: String,
     /// The groups of findings, the gravest first.
     pub findings: Vec<Finding>,
+    /// With the user's settings, the worst outage. It is no finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outage: Option<Outage>,
     /// Worlds without a finding that tested nothing, or left a guarantee undecided, by their reason.
     pub open: Vec<(String, Worlds)>,
     /// The states of a cluster that are told apart.
@@ -90,7 +95,43 @@ pub struct Finding {
     pub small: Option<Small>,
 }
 
-/// A small scenario with a finding.
+/// The longest time in which a partition acknowledged no write, although enough brokers and controllers could reach each other.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Outage {
+    /// Its length, in nanoseconds.
+    pub length_ns: u64,
+    /// Its world.
+    pub world: u64,
+    /// Where, when and during which faults it was, in a sentence.
+    pub example: String,
+    /// The longest outage however many machines were down, in nanoseconds.
+    pub overall_ns: u64,
+    /// The world of that one.
+    pub overall_world: u64,
+    /// What was left of `world` after shrinking.
+    pub small: Option<Small>,
+}
+
+impl Outage {
+    /// Both lengths, in a sentence.
+    #[must_use]
+    pub fn in_words(&self) -> String {
+        let [own, overall] =
+            [self.length_ns, self.overall_ns].map(|nanos| format::time(Duration::from_nanos(nanos)));
+        let more = (own != overall).then(|| {
+            format!(
+                ", and for up to {overall} with slow machines or too few of them (world {})",
+                self.overall_world
+            )
+        });
+        format!(
+            "Writes stopped for up to {own} while enough brokers and controllers could reach each other{}.",
+            more.unwrap_or_default()
+        )
+    }
+}
+
+/// A small scenario with a finding or an outage.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Small {
     /// The directory with `scenario.toml` and its `report.html`, relative to the swarm's.
@@ -184,11 +225,12 @@ impl Swarm {
                 (Outcome::Held, "held", format!("No finding in {worlds}. {bound}"))
             }
         };
+        let outage = self.outage.as_ref().map(|outage| format!(" {}", outage.in_words())).unwrap_or_default();
         let basis = self.basis.as_ref().map(|basis| format!(" {basis}")).unwrap_or_default();
         (
             outcome,
             format!("{} {}", outcome.glyph(), word.to_uppercase()),
-            format!("{sentence}{partial}{basis}"),
+            format!("{sentence}{partial}{outage}{basis}"),
         )
     }
 

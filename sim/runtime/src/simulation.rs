@@ -438,7 +438,7 @@ impl Simulation {
 
     /// Up to `length` bytes of a file from `position`.
     pub fn file_part(&self, host: HostId, file: &FileName, position: u64, length: u64) -> Bytes {
-        self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().peek_at(file, position, length)
+        self.handle().file_part(host, file, position, length)
     }
 
     /// What a reader of a file on a host's disk sees now; `None` if it does not exist.
@@ -524,6 +524,23 @@ impl SimHandle {
     #[must_use]
     pub fn now(&self) -> Instant {
         Instant::from_nanos(self.runtime.now_nanos())
+    }
+
+    /// Where the durable bytes end in the files of a directory that have this ending, taken in the order of their names.
+    #[must_use]
+    pub fn durable_end(
+        &self,
+        host: HostId,
+        directory: &std::sync::Arc<str>,
+        ending: &str,
+    ) -> Option<(FileName, u64)> {
+        self.runtime.hosts.borrow()[host.index()].disk.borrow().durable_end(directory, ending)
+    }
+
+    /// Up to `length` bytes of a file from `position`. To read them is no event.
+    #[must_use]
+    pub fn file_part(&self, host: HostId, file: &FileName, position: u64, length: u64) -> Bytes {
+        self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().peek_at(file, position, length)
     }
 
     /// Adds a note to the trace. The text is hashed, and kept only while the trace is recorded.

@@ -267,6 +267,7 @@ mod tests {
         plan.label.clear();
         plan.axis_values.clear();
         plan.expectations.clear();
+        plan.recording = Default::default();
         plan.settings.clear();
         plan.assumptions.clear();
         plan.faults.iter_mut().for_each(|fault| fault.line = 0);

@@ -111,8 +111,7 @@ impl Damage {
 
     /// The log whose directory holds the file.
     pub(crate) fn log(&self) -> Option<TopicPartition> {
-        let (topic, partition) = self.file.directory.rsplit_once('-')?;
-        Some(TopicPartition::new(topic, partition.parse().ok()?))
+        log_in(&self.file.directory)
     }
 
     /// `None` for a file whose loss a broker has to survive, such as an offset index.
@@ -129,6 +128,12 @@ impl Damage {
         (role == FileRole::Records || self.kind.is_disk_fault() || self.kind.removes_everything())
             .then_some(role)
     }
+}
+
+/// The log that a directory holds.
+pub(crate) fn log_in(directory: &str) -> Option<TopicPartition> {
+    let (topic, partition) = directory.rsplit_once('-')?;
+    Some(TopicPartition::new(topic, partition.parse().ok()?))
 }
 
 /// The header of a record batch. Its checksum is not verified: that would read the whole segment.

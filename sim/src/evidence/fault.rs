@@ -6,7 +6,7 @@ use std::fmt;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
-use tribunal_scenario::action::Action;
+use tribunal_scenario::action::{Action, Hardware};
 use tribunal_scenario::plan::{FaultPlan, Injection};
 use tribunal_scenario::reassignment::{Assignment, Placement};
 
@@ -101,6 +101,15 @@ impl FaultRecord {
         let fault = plan.faults.iter().find(|fault| fault.name == self.name)?;
         Some((fault, fault.injections.get(self.injection)?))
     }
+}
+
+/// When the first fault of a disk began that does not occur on normal hardware.
+pub(crate) fn first_faulty_disk(plan: &Plan, faults: &[FaultRecord]) -> Option<Instant> {
+    let of_disks = faults.iter().filter(|fault| {
+        let action = fault.planned(plan).map(|(_, injection)| &injection.action);
+        action.is_some_and(|action| matches!(action, Action::Disk(_)) && action.hardware() != Hardware::Legal)
+    });
+    of_disks.filter_map(|fault| fault.began).min()
 }
 
 /// Targets for a sentence: all of them, or the first of many and how many more there are.

@@ -4,6 +4,7 @@
 pub mod damage;
 pub mod fault;
 pub mod history;
+pub mod journal;
 pub(crate) mod list;
 pub mod metrics;
 pub mod operation;

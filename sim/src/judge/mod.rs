@@ -3,6 +3,7 @@
 
 pub mod chain;
 pub mod exhibit;
+pub mod invariant;
 pub mod measure;
 pub mod promise;
 mod sites;

@@ -14,6 +14,7 @@ use tribunal_scenario::{Guarantee, Plan, Scenario};
 use crate::checker;
 use crate::evidence::view::{ClusterEventKind, Phase};
 use crate::judge::chain::{loss_chains, signature};
+use crate::judge::invariant::{self, Breach};
 use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, by_firing, cause, decide, measure};
 use crate::judge::promise::{self, Judgement, Verdict};
 use crate::judge::watchdog::{self, Alarm};
@@ -218,6 +219,9 @@ pub struct RunSummary {
     /// What the watchdogs report, if an expectation asks for it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub alarms: Vec<Alarm>,
+    /// The invariants that were violated, if an expectation asks for them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub breaches: Vec<Breach>,
 }
 
 impl RunSummary {
@@ -237,8 +241,15 @@ pub(crate) fn judge<'r>(
     let (mut measured, judgements) = (measure(plan, run), promise::judge_all(plan, run));
     let conditions =
         plan.expectations.iter().filter_map(|index| scenario.expectations.get(*index)?.claim.condition());
-    if conditions.flat_map(Expr::quantities).any(|(quantity, _)| *quantity == Quantity::Slow) {
+    let asked: Vec<&Quantity> = conditions.flat_map(Expr::quantities).map(|(quantity, _)| quantity).collect();
+    if asked.contains(&&Quantity::Slow) {
         measured.alarms = Some(watchdog::alarms(plan, run, &measured));
+    }
+    if asked.contains(&&Quantity::BrokenInvariants) {
+        measured.breaches = Some(invariant::breaches(plan, run));
+    }
+    if asked.contains(&&Quantity::WriteStall) {
+        measured.write_stall = Some(watchdog::write_stall(plan, run, &measured).unwrap_or_default());
     }
     let summary = summarise(scenario, plan, run, &measured, &judgements);
     (measured, judgements, summary)
@@ -306,6 +317,7 @@ pub fn summarise(
         simulated_ns: measured.end.as_nanos(),
         abandoned: run.abandoned.clone(),
         alarms: measured.alarms.clone().unwrap_or_default(),
+        breaches: measured.breaches.clone().unwrap_or_default(),
     }
 }
 

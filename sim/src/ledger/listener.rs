@@ -115,6 +115,21 @@ impl Listener {
         }
     }
 
+    /// A partition as it is after all that was heard so far.
+    pub(crate) fn log(&self, name: &TopicPartition) -> Option<&Log> {
+        self.logs.get(name)
+    }
+
+    /// Every partition, likewise.
+    pub(crate) fn logs(&self) -> impl Iterator<Item = (&TopicPartition, &Log)> {
+        self.logs.iter()
+    }
+
+    /// The end of the metadata that is committed so far.
+    pub(crate) fn committed_metadata(&self) -> Offset {
+        self.quorum.truth.committed
+    }
+
     fn stop(&mut self, at: Instant, node: NodeId, is_clean: bool, is_doubted: bool) {
         for log in self.logs.values_mut() {
             if log.stop(at, node, is_clean, is_doubted) {

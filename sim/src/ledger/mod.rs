@@ -28,8 +28,10 @@ use tribunal_engine::id::TopicPartition;
 pub(crate) use blame::{Blame, IN_TRANSIT};
 pub use entry::{Entry, EntryId, Harm, Lack, Scope, Takeover};
 pub use listener::{Evidence, Listener};
+pub(crate) use log::Log;
 pub use permit::{Permit, Setting, Why};
 pub use places::{Place, Places};
+pub(crate) use replica::Replica;
 pub use true_log::{Fate, TrueLog};
 
 /// The harm of a finished run.

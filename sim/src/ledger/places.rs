@@ -15,7 +15,7 @@ pub struct Place {
 }
 
 /// Consecutive records of one epoch.
-pub(super) type Stretch = (LeaderEpoch, Range<Offset>);
+pub(crate) type Stretch = (LeaderEpoch, Range<Offset>);
 
 /// Records of a log, in ascending order of offset. Its size depends on the number of epochs, not of records.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -49,7 +49,7 @@ impl Places {
         self.0.is_empty()
     }
 
-    pub(super) fn stretches(&self) -> &[Stretch] {
+    pub(crate) fn stretches(&self) -> &[Stretch] {
         &self.0
     }
 
@@ -58,7 +58,7 @@ impl Places {
         &self.0[self.0.partition_point(|(_, own)| own.end <= offset)..]
     }
 
-    pub(super) fn within(&self, offsets: Range<Offset>) -> Places {
+    pub(crate) fn within(&self, offsets: Range<Offset>) -> Places {
         let begun = self.from(offsets.start).iter().take_while(|(_, own)| own.start < offsets.end);
         let parts =
             begun.map(|(epoch, own)| (*epoch, own.start.max(offsets.start)..own.end.min(offsets.end)));

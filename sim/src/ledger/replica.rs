@@ -39,15 +39,15 @@ struct Gap {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Replica {
+pub(crate) struct Replica {
     /// Includes those that it has deleted.
-    pub(super) records: Places,
-    pub(super) start: Offset,
-    pub(super) end: Offset,
+    pub(crate) records: Places,
+    pub(crate) start: Offset,
+    pub(crate) end: Offset,
     /// The last that its process has told.
-    pub(super) high_watermark: Offset,
+    pub(crate) high_watermark: Offset,
     /// The epoch in which it believes to lead.
-    pub(super) leads: Option<LeaderEpoch>,
+    pub(crate) leads: Option<LeaderEpoch>,
     /// How and when its process first ended since it read the log back: true for a clean shutdown.
     pub(super) stopped: Option<(Instant, bool)>,
     /// The rest is since it was last in sync.
@@ -226,7 +226,7 @@ impl Replica {
     }
 
     /// Whether a fault has damaged it since it was last in sync.
-    pub(super) fn is_damaged(&self) -> bool {
+    pub(crate) fn is_damaged(&self) -> bool {
         !self.flaws.is_empty() || self.gaps.iter().any(|gap| gap.taking.is_some()) || self.lacks_start()
     }
 

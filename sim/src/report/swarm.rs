@@ -1,7 +1,9 @@
 //! The data of a swarm's page.
 
+use std::cmp::Reverse;
+
 use tribunal_results::Cause;
-use tribunal_results::swarm::{FORMAT, Finding, Swarm, Verdict, Worlds};
+use tribunal_results::swarm::{FORMAT, Finding, Outage, Swarm, Verdict, Worlds};
 use tribunal_scenario::{Plan, Scenario, action};
 use tribunal_worlds::Fixed;
 
@@ -14,6 +16,7 @@ pub(crate) fn named(kind: &Kind) -> (Verdict, String) {
     match kind {
         Kind::Panic(message) => (Verdict::Panic, message.clone()),
         Kind::Broken(guarantee) => (Verdict::Broken, guarantee.to_string()),
+        Kind::Invariant(name) => (Verdict::Broken, format!("invariant {name}")),
         Kind::False(expectation) => (Verdict::Broken, expectation.clone()),
         Kind::Allowed { guarantee, causes } => {
             (Verdict::Allowed, format!("{guarantee} by {}", Cause::listed(causes)))
@@ -46,7 +49,14 @@ pub fn basis(scenario: &Scenario, plan: &Plan) -> String {
 
 /// What somebody who tests their own settings could misread.
 const OUTAGES: &str =
-    "Outages and failed sends during a fault are not findings. `tribunal trial` measures them.";
+    "An outage that your timeouts allow is not a finding, and neither is a send that fails in it.";
+
+fn outage(tally: &Tally) -> Option<Outage> {
+    let ((stall, Reverse(world)), (overall, Reverse(overall_world))) = (tally.stall.clone()?, tally.outage);
+    let [length_ns, overall_ns] =
+        [stall.length, overall].map(|time| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX));
+    Some(Outage { length_ns, world, example: stall.text, overall_ns, overall_world, small: None })
+}
 
 /// A swarm from world `first` on, before its findings are shrunk. They are in the order of [`Tally::groups`].
 pub fn of(
@@ -57,7 +67,7 @@ pub fn of(
     version: &str,
 ) -> Swarm {
     let mut classes: Vec<(String, u64)> = tally.classes.clone().into_iter().collect();
-    classes.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    classes.sort_by_key(|(_, count)| Reverse(*count));
     let untested = tally.untested.iter().map(|(why, some)| (format!("not tested: {why}"), worlds(some)));
     let undecided = ("a guarantee is undecided".to_owned(), worlds(&tally.undecided));
     let row = |action: &str| {
@@ -79,6 +89,7 @@ pub fn of(
         simulated_ns: tally.simulated_ns,
         hash: format!("{:016x}", tally.hash),
         findings: tally.groups.iter().map(finding).collect(),
+        outage: outage(tally),
         open: untested.chain([undecided]).filter(|(_, worlds)| worlds.count > 0).collect(),
         states: Situation::NAMED.map(|(_, name)| name.to_owned()).to_vec(),
         coverage: action::TABLE.iter().map(|it| row(it.name)).collect(),

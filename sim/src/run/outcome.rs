@@ -77,6 +77,13 @@ impl RunOutcome {
         self.faults.iter().filter(is_of_site).filter_map(|fault| Some((fault, fault.began?))).collect()
     }
 
+    /// Whether the run is too short for a broker to forget a producer.
+    pub(crate) fn keeps_producers(&self, plan: &Plan) -> bool {
+        let plan = self.altered.as_deref().unwrap_or(plan);
+        self.end().since(Instant::START) + plan.tolerance.clock + plan.most_backdated()
+            < plan.cluster.config.producer_id_expiration
+    }
+
     /// When a phase began.
     #[must_use]
     pub fn began(&self, phase: Phase) -> Option<Instant> {

@@ -143,10 +143,30 @@ pub(crate) fn action(draw: &mut Draw, scene: &Scene<'_>, kind: Kind, target: &st
     match kind {
         Kind::OneWayCut => table.extend(table! { "cut" => "one-way" }),
         Kind::Disk("disk-slow") => table.extend(table! { "latency" => range(unit / 5, unit) }),
+        Kind::Disk("disk-full") => table.extend(table! { "free" => draw.one(&["0B", "100B", "3kB"]) }),
         _ => {}
+    }
+    if matches!(kind, Kind::Disk(_)) {
+        table.extend(some_files(draw));
     }
     table.extend(table! { "for" => lasts });
     table
+}
+
+/// A fault of a disk that affects all files ends the broker at its next append, so the errors of other files would never be handled.
+pub(crate) fn some_files(draw: &mut Draw) -> Table {
+    let files = draw.weighted(&[
+        (6, "all"),
+        (2, "log"),
+        (1, "index"),
+        (1, "epoch-checkpoint"),
+        (1, "producer-snapshot"),
+    ]);
+    if files == "all" {
+        Table::new()
+    } else {
+        table! { "files" => files }
+    }
 }
 
 /// A zone that stops or is cut off.
@@ -171,6 +191,17 @@ pub(crate) fn of_requests(draw: &mut Draw, scene: &Scene<'_>, lasts: &str) -> Ta
     let mut table = table! { "action" => action, "api" => api, "for" => lasts };
     if action == "delay" {
         table.extend(table! { "by" => range(scene.timing.unit, 2 * scene.timing.request) });
+    }
+    let errors: &[&str] = match api {
+        "Produce" => &["NOT_ENOUGH_REPLICAS", "KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_OR_PARTITION"],
+        "Fetch" | "ListOffsets" => &["KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_OR_PARTITION"],
+        "EndTxn" => &["NOT_COORDINATOR", "COORDINATOR_LOAD_IN_PROGRESS", "CONCURRENT_TRANSACTIONS"],
+        "Metadata" | "FindCoordinator" | "InitProducerId" => &[],
+        "SyncGroup" | "Heartbeat" => &["NOT_COORDINATOR"],
+        _ => &["NOT_COORDINATOR", "COORDINATOR_LOAD_IN_PROGRESS"],
+    };
+    if action == "refuse" && !errors.is_empty() && draw.percent(65) {
+        table.extend(table! { "error" => draw.one(errors) });
     }
     table.extend(draw.one(&[Table::new(), table! { "share" => "30%" }, table! { "requests" => 1 }]));
     table

@@ -1,7 +1,8 @@
-//! What an operator does during a run, and the machines that stay down.
+//! What an operator does during a run, and the machines that stay down or apart.
 
 use toml::Table;
 
+use crate::action::{self, Kind};
 use crate::class::{Accepted, Class, Durability};
 use crate::draw::{Draw, millis, range};
 use crate::scene::{PARTITION, Scene, TOPIC};
@@ -20,6 +21,13 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>) {
     } else if draw.percent(20) {
         let reassign = reassignment(draw, scene, scene.brokers);
         scene.fault("reassign", once(), reassign);
+        if draw.percent(40) {
+            let (trigger, again) = (
+                table! { "after" => format!("reassign + {}", range(10, scene.timing.broker_session)) },
+                reassignment(draw, scene, scene.brokers),
+            );
+            scene.fault("reassign-again", trigger, again);
+        }
     }
     if draw.percent(25) {
         scene.fault("preferred", often(), table! { "action" => "move-leader", "partition" => PARTITION });
@@ -42,6 +50,8 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>) {
     }
     if scene.class == Class::Safe && scene.durability != Durability::FewLosses && draw.percent(15) {
         stay_down(scene);
+    } else if matches!(scene.class, Class::Safe | Class::Own) && scene.program.is_none() && draw.percent(30) {
+        stay_apart(draw, scene);
     }
 }
 
@@ -96,4 +106,15 @@ fn stay_down(scene: &mut Scene<'_>) {
     if !scene.is_combined && scene.controllers > 1 && !scene.loses_a_voter {
         scene.fault("controller-stays-down", at, table! { "action" => "crash", "target" => "controller" });
     }
+}
+
+/// One machine is paused or cut off from others until the load ends, which is longer than all timeouts.
+fn stay_apart(draw: &mut Draw, scene: &mut Scene<'_>) {
+    let target =
+        if draw.percent(75) { action::one_broker(draw, scene) } else { action::one_controller(draw) };
+    let kind = draw.one(&[Kind::Cut, Kind::Cut, Kind::Cut, Kind::OneWayCut, Kind::Stop("pause")]);
+    let mut keys = action::action(draw, scene, kind, &target, "");
+    keys.remove("for");
+    let at = scene.timing.storm() + scene.timing.broker_session + scene.timing.unit;
+    scene.fault("stays-apart", table! { "at" => millis(at) }, keys);
 }

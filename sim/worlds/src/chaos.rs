@@ -51,9 +51,14 @@ fn of_controllers(draw: &mut Draw, scene: &mut Scene<'_>) {
     // A controller flushes whatever it commits. In combined mode, its broker stops with it.
     let stops = match scene.is_combined {
         true => action::stops(scene),
-        false => ["crash", "power-loss", "restart"].map(Kind::Stop).to_vec(),
+        false => vec![
+            Kind::Stop("crash"),
+            Kind::Stop("power-loss"),
+            Kind::Stop("restart"),
+            Kind::Disk("disk-full"),
+        ],
     };
-    let kinds = [stops, vec![Kind::Stop("pause"), Kind::Cut, Kind::OneWayCut, Kind::SlowLink]].concat();
+    let kinds = [stops, ISOLATIONS[1..].to_vec()].concat();
     let mut actions = Vec::new();
     for kind in draw.some(50, &kinds) {
         let target =
@@ -142,14 +147,31 @@ pub(crate) fn of_one_disk(draw: &mut Draw, scene: &mut Scene<'_>) {
     let mut actions: Vec<Table> =
         draw.some(50, action::losses(scene)).into_iter().map(|loss| stop(loss, &broker, &lasts)).collect();
     if scene.class == Class::RareHardware {
-        let disk = format!("disk({broker})");
-        for kind in draw.some(25, &[RARE_AT_ONCE.as_slice(), &RARE_OF_DISKS, &RARE_OF_FILES].concat()) {
+        // A majority of the others keeps the metadata.
+        let is_controller =
+            !scene.is_combined && scene.controllers > 1 && !scene.loses_a_voter && draw.percent(25);
+        let disk = if is_controller {
+            format!("disk(controller {FIRST_CONTROLLER})")
+        } else {
+            format!("disk({broker})")
+        };
+        scene.loses_a_voter |= is_controller;
+        for kind in draw.some(35, &[RARE_AT_ONCE.as_slice(), &RARE_OF_DISKS, &RARE_OF_FILES].concat()) {
             scene.accepted.push(Accepted::Action(kind));
-            actions.push(match kind {
-                _ if RARE_AT_ONCE.contains(&kind) => table! { "action" => kind, "target" => disk.as_str() },
-                _ if RARE_OF_DISKS.contains(&kind) => stop(kind, &disk, &lasts),
-                _ => stop(kind, &broker, &lasts),
-            });
+            let (mut table, extent) = match kind {
+                _ if RARE_AT_ONCE.contains(&kind) => (
+                    table! { "action" => kind, "target" => disk.as_str() },
+                    table! { "bits" => draw.one(&[1, 5, 30]) },
+                ),
+                _ if RARE_OF_DISKS.contains(&kind) => {
+                    (stop(kind, &disk, &lasts), table! { "share" => draw.one(&["100%", "20%"]) })
+                }
+                _ => (stop(kind, &broker, &lasts), Table::new()),
+            };
+            if !extent.is_empty() {
+                table.extend(extent.into_iter().chain(action::some_files(draw)));
+            }
+            actions.push(table);
         }
     }
     repeat(scene, "one-disk", 5, actions);

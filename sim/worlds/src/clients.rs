@@ -66,6 +66,12 @@ fn topic(draw: &mut Draw, scene: &mut Scene<'_>) {
     }
     let unusual = [table! { "index.interval.bytes" => 100 }, table! { "compression.type" => "lz4" }];
     config.extend(draw.each(10, &unusual).into_iter().flatten());
+    if scene.program.is_none() {
+        // Producers split the batches that are too large.
+        let more =
+            [table! { "message.timestamp.type" => "LogAppendTime" }, table! { "max.message.bytes" => 1500 }];
+        config.extend(draw.each(8, &more).into_iter().flatten());
+    }
     let config = scene.own.map_or(config, |own| own.topic.clone().unwrap_or_default());
     let table =
         table! { "partitions" => scene.partitions, "replication" => scene.replicas, "config" => config };
@@ -213,6 +219,16 @@ fn group(draw: &mut Draw, scene: &mut Scene<'_>, has_transactions: bool) {
         config.extend(membership(timing));
         config.extend(table! { "partition.assignment.strategy" => format!("org.apache.kafka.clients.consumer.{assignor}Assignor") });
         scene.cast.apis.extend(CLASSIC_APIS);
+    }
+    if scene.has_kip_848 && draw.percent(30) {
+        config.extend(table! { "group.remote.assignor" => "range" });
+    }
+    // Only a rebalance timeout that is shorter than the session removes a member that is silent.
+    if timing.is_short && draw.percent(20) {
+        config.extend(match scene.has_kip_848 {
+            true => table! { "max.poll.interval.ms" => timing.member_session / 2 },
+            false => table! { "max.poll.interval.ms" => timing.member_session / 2, "session.timeout.ms" => 3 * timing.member_session },
+        });
     }
     if draw.percent(25) {
         config.extend(table! { "group.instance.id" => "till" });

@@ -69,6 +69,9 @@ fn settings(draw: &mut Draw, scene: &mut Scene<'_>) -> Table {
             "log.cleaner.backoff.ms" => interval,
         });
     }
+    if scene.is_weakened(Weakness::UncleanElection) {
+        config.extend(table! { "unclean.leader.election.interval.ms" => 4 * scene.timing.unit });
+    }
     if scene.has_racks && draw.percent(50) {
         config.extend(
             table! { "replica.selector.class" => "org.apache.kafka.common.replica.RackAwareReplicaSelector" },
@@ -77,6 +80,7 @@ fn settings(draw: &mut Draw, scene: &mut Scene<'_>) -> Table {
     if scene.timing.is_short {
         config.extend(timeouts(draw, scene.timing));
         config.extend(draw.each(15, &unusual()).into_iter().flatten());
+        config.extend(expirations(draw, scene));
     } else if scene.own.is_none() && draw.percent(60) {
         // Only these worlds are long enough for the shortest retention of offsets.
         config.extend(
@@ -111,8 +115,21 @@ fn timeouts(draw: &mut Draw, timing: Timing) -> Table {
     }
 }
 
+/// A few worlds forget producers after seconds instead of days.
+fn expirations(draw: &mut Draw, scene: &mut Scene<'_>) -> Table {
+    if scene.class != Class::Safe || scene.program.is_some() || !draw.percent(6) {
+        return Table::new();
+    }
+    let (name, interval) = draw.one(&[
+        ("producer.id.expiration.ms", "producer.id.expiration.check.interval.ms"),
+        ("transactional.id.expiration.ms", "transaction.remove.expired.transaction.cleanup.interval.ms"),
+    ]);
+    scene.accepted.push(Accepted::Setting(name));
+    table! { name => 4 * scene.timing.request, interval => 1000 }
+}
+
 /// Safe settings that lead into code which the defaults seldom reach. Those of one entry belong together.
-fn unusual() -> [Table; 10] {
+fn unusual() -> [Table; 11] {
     [
         table! {
             "metadata.log.max.record.bytes.between.snapshots" => 600,
@@ -125,6 +142,7 @@ fn unusual() -> [Table; 10] {
         table! { "max.incremental.fetch.session.cache.slots" => 1 },
         table! { "connections.max.idle.ms" => 3000 },
         table! { "log.roll.ms" => 1000 },
+        table! { "log.cleaner.io.buffer.size" => 300 },
         table! { "offsets.load.buffer.size" => 300, "transaction.state.log.load.buffer.size" => 300 },
         table! { "log.flush.interval.ms" => 300, "log.flush.scheduler.interval.ms" => 100 },
         table! { "log.flush.offset.checkpoint.interval.ms" => 500 },

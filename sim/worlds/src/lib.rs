@@ -70,11 +70,16 @@ impl World {
             "format" => 1,
             "name" => format!("World {number}"),
             "hypothesis" => scene.class.hypothesis(),
-            "expect" => vec![table! { "that" => "slow == 0" }],
+            "expect" => vec![table! { "that" => "broken-invariants == 0" }, table! { "that" => "slow == 0" }],
             "run" => table! { "duration" => millis(scene.timing.load()), "seeds" => vec![seed], "network" => "direct" },
         };
         scenario.extend(scene.tables);
         World { class: scene.class, scenario, accepted: scene.accepted, unpromised: scene.unpromised }
+    }
+
+    /// Makes this condition its only expectation.
+    pub fn expect(&mut self, condition: &str) {
+        self.scenario.extend(table! { "expect" => vec![table! { "that" => condition }] });
     }
 
     /// The causes for a violation of a guarantee that the world was drawn with, such as `acks=1`.

@@ -36,7 +36,7 @@ const SWITCHED_OFF: &str = "The consumer protocol is switched off (group.version
 /// The groups this broker coordinates, and who waits for what.
 #[derive(Debug, Default)]
 pub(super) struct Groups {
-    shards: Shards<Shard>,
+    pub(super) shards: Shards<Shard>,
     tickets: BTreeMap<Ticket, Asked>,
     gathers: BTreeMap<u64, Gather>,
     /// The settings of groups that have some of their own.

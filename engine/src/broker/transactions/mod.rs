@@ -30,7 +30,7 @@ use crate::transaction::{Shard, Ticket};
 /// The transactions this broker coordinates, and those whose records it stores.
 #[derive(Debug, Default)]
 pub(super) struct Transactions {
-    shards: Shards<Shard>,
+    pub(super) shards: Shards<Shard>,
     tickets: BTreeMap<Ticket, Asked>,
     gathers: BTreeMap<u64, Gather>,
     last_ticket: u64,

@@ -207,6 +207,11 @@ impl ConsumerGroup {
         self.since.insert(member.to_owned(), new.places().map(since).collect());
     }
 
+    /// Forgets what follows only from records that compaction may remove.
+    pub(in crate::group) fn forget_history(&mut self) {
+        self.since.clear();
+    }
+
     /// The epoch since which a member has owned a partition, if it does.
     pub(in crate::group) fn owned_since(&self, member: &str, place: Place) -> Option<i32> {
         self.since.get(member)?.get(&place).copied()

@@ -353,6 +353,7 @@ impl<'a> Judgement<'a> {
             simulated_ns: run.ns(run.end),
             abandoned: run.is_interrupted.then(|| "it was interrupted".to_owned()),
             alarms: Vec::new(),
+            breaches: Vec::new(),
         }
     }
 

@@ -192,7 +192,7 @@ pub enum Subject {
     Guarantee(String),
     /// How many sends failed or were acknowledged.
     Sends,
-    /// The alarms of watchdogs.
+    /// The alarms of watchdogs, or violated invariants.
     Alarms,
     /// A time, a lag or a rate, over the whole run.
     Speed,

@@ -398,6 +398,22 @@ impl DiskState {
         files.map(|name| (name.name.to_string(), self.length(name))).collect()
     }
 
+    /// The first file of a directory with this ending that a power loss could change, or else the last one. And how many of its bytes
+    /// are durable.
+    pub(super) fn durable_end(&self, directory: &Arc<str>, ending: &str) -> Option<(FileName, u64)> {
+        let first = FileName { directory: Arc::clone(directory), name: Arc::default() };
+        let names = self.files.keys_in(first..).take_while(|name| name.directory == *directory);
+        let mut last = None;
+        for name in names.filter(|name| name.name.ends_with(ending)) {
+            let file = self.files.get(name)?;
+            last = Some((name, file.safe()));
+            if file.safe() < file.length() {
+                break;
+            }
+        }
+        last.map(|(name, bytes)| (name.clone(), bytes))
+    }
+
     /// Directories that hold a file, sorted.
     pub(super) fn directories(&self) -> Vec<String> {
         let mut directories: Vec<String> = self.files.keys().map(|name| name.directory.to_string()).collect();

@@ -108,6 +108,10 @@ pub enum Quantity {
     NetworkUse,
     /// How many watchdogs report something.
     Slow,
+    /// How many invariants of the protocol were violated.
+    BrokenInvariants,
+    /// The longest time without an acknowledgment while enough machines could reach each other.
+    WriteStall,
     /// From the start of a fault to its end.
     Duration(String),
     /// The bytes that new replicas copied in a reassignment.
@@ -503,6 +507,22 @@ pub(super) const TABLE: &[Row] = &[
         Count,
         false,
         "number of watchdogs that report a stall or needless work. See Watchdogs in docs/swarm.md"
+    ),
+    row!(
+        "broken-invariants",
+        BrokenInvariants,
+        Nothing,
+        Count,
+        false,
+        "number of protocol invariants that were violated, whether or not a client noticed. See docs/reference/invariants.md"
+    ),
+    row!(
+        "write-stall",
+        WriteStall,
+        Nothing,
+        Duration,
+        false,
+        "longest time that a partition acknowledged no write while enough brokers and controllers could reach each other"
     ),
     sampled!(RecordSendRate, "metric: records per second in produce requests, including retries"),
     sampled!(RecordErrorRate, "metric: records per second that failed and were not retried"),

@@ -40,6 +40,7 @@ impl Plan {
             topics: _,
             faults: _,
             expectations: _,
+            recording: _,
             protocol: _,
             protocol_name: _,
             settings: _,

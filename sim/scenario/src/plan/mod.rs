@@ -52,12 +52,14 @@ pub use stream::{OwnProgram, PROCESSING_GUARANTEES, StreamPlan};
 pub use tight_limits::{Owner, RECORD_BYTES, Reached, Stops, TightLimit};
 use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
 use tribunal_engine::config::{BrokerConfig, Properties, TopicConfig};
-use tribunal_engine::id::{NodeId, TopicName};
+use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::variant::ProtocolVariant;
 
+use super::action::Action;
 use super::distribution::Distribution;
 use super::expect::Expectation;
 use super::profile::{CpuModel, DiskModel, NetworkModel, Profile};
+use super::reassignment::Placement;
 use super::seeds::SeedSet;
 
 /// The host of the scenario's own clients: topic creation, the recovery probe, the final read.
@@ -147,6 +149,8 @@ pub struct Plan {
     pub faults: Vec<FaultPlan>,
     /// Indexes into [`Scenario::expectations`] of those that apply to this variant.
     pub expectations: Vec<usize>,
+    /// What those need a run to record. It changes no event.
+    pub recording: Recording,
     /// The protocol that the scenario names, as its version of Kafka runs it.
     pub protocol: ProtocolVariant,
     /// Name of `protocol` in [`ProtocolVariant::NAMED`].
@@ -161,7 +165,35 @@ pub struct Plan {
     pub sites: Sites,
 }
 
+/// Evidence that costs time and memory, and that a run records only for an expectation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Recording {
+    /// The errors that clients get, for `slow`.
+    pub refusals: bool,
+    /// Every action of a broker or controller, for `broken-invariants`.
+    pub actions: bool,
+}
+
 impl Plan {
+    /// The settings of a topic. Internal topics have the brokers' defaults.
+    #[must_use]
+    pub fn config_of(&self, topic: &TopicName) -> &TopicConfig {
+        let own = self.topics.iter().find(|it| it.name == *topic);
+        own.map_or(&self.cluster.config.topic_defaults, |it| &it.config)
+    }
+
+    /// The fewest replicas that a partition of the scenario has at any time; `None` for any other partition.
+    #[must_use]
+    pub fn fewest_replicas(&self, partition: &TopicPartition) -> Option<usize> {
+        let topic = self.topics.iter().find(|topic| topic.name == partition.topic)?;
+        let injections = self.faults.iter().flat_map(|fault| &fault.injections);
+        let reassigned = injections.filter_map(|injection| match &injection.action {
+            Action::Reassign { placement: Placement::Given(all), .. } => all.get(partition).map(Vec::len),
+            _ => None,
+        });
+        reassigned.chain([usize::from(topic.replication.unsigned_abs())]).min()
+    }
+
     /// Brokers that are not there from the beginning: a fault adds them.
     #[must_use]
     pub fn late_brokers(&self) -> BTreeSet<NodeId> {

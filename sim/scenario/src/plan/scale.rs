@@ -113,7 +113,8 @@ impl Quantity {
                 AtFullLoad::Same
             }
             Q::Rebalances(_) | Q::RebalanceDuration(_) | Q::StoppedTime(_) => AtFullLoad::Same,
-            Q::Rto(_) | Q::Unavailable(_) | Q::LostWindow => AtFullLoad::Same,
+            Q::Rto(_) | Q::Unavailable(_) | Q::WriteStall | Q::LostWindow => AtFullLoad::Same,
+            Q::BrokenInvariants => AtFullLoad::More,
             Q::Sent | Q::Acked | Q::Consumed | Q::Results(_) | Q::Captured(_) => AtFullLoad::More,
             Q::Failed | Q::Lost | Q::LostBy(_) | Q::Violations(_) | Q::Truncated(_) => AtFullLoad::More,
             Q::Repeated(_) | Q::Late(_) | Q::Duplicates(_) => AtFullLoad::More,

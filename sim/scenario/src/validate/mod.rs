@@ -45,10 +45,12 @@ pub use trigger::moment;
 
 use super::diagnostic::{Sink, Span, TextProblem};
 use super::expect::Expectation;
+use super::expr::{Expr, Quantity};
 use super::limits::NAME_MAX;
 use super::matrix::{Matrix, one_line};
 use super::plan::{
-    Assumption, Axis, ClusterPlan, FORMAT, FaultPlan, Plan, RunSettings, Scenario, Setting, Tolerance,
+    Assumption, Axis, ClusterPlan, FORMAT, FaultPlan, Plan, Recording, RunSettings, Scenario, Setting,
+    Tolerance,
 };
 use super::read::Section;
 use super::schema::{Key, TableKeys, Type};
@@ -280,6 +282,7 @@ fn plan(
             connectors: load.connectors,
             faults,
             expectations: Vec::new(),
+            recording: Recording::default(),
             protocol: protocol.1,
             protocol_name: protocol.0,
             settings,
@@ -321,7 +324,12 @@ fn with_expectations(mut plan: Plan, expectations: &[Expectation]) -> Plan {
         .filter(|(_, expectation)| expectation.applies_to(&plan.axis_values))
         .map(|(index, _)| index)
         .collect();
-    plan
+    let conditions = || plan.expectations.iter().filter_map(|index| expectations[*index].claim.condition());
+    let asks_for = |wanted| conditions().flat_map(Expr::quantities).any(|(quantity, _)| *quantity == wanted);
+    let recording =
+        Recording { refusals: asks_for(Quantity::Slow), actions: asks_for(Quantity::BrokenInvariants) };
+    plan.sites.others.iter_mut().for_each(|site| site.recording = recording);
+    Plan { recording, ..plan }
 }
 
 fn axes(sink: &Sink<'_>, matrix: &Matrix<'_>) -> Vec<Axis> {

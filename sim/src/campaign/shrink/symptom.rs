@@ -16,6 +16,8 @@ use crate::judge::watchdog::Watchdog;
 pub const PANIC: &str = "panic";
 /// The expectation that no watchdog reports anything. Its bounds follow from the settings, so these may change while it is shrunk.
 const NOT_SLOW: &str = "slow == 0";
+/// The same for the invariants of the protocol.
+const NO_BREACH: &str = "broken-invariants == 0";
 
 /// One thing that goes wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -32,6 +34,8 @@ pub enum Kind {
     Panic(String),
     /// A promise is broken.
     Broken(Guarantee),
+    /// The invariant of this name is violated.
+    Invariant(String),
     /// A guarantee is violated, and settings allow it.
     Allowed {
         /// Which guarantee.
@@ -76,6 +80,9 @@ impl Symptom {
         let unmet = unmet.filter(|it| matches!(it.claim, Claim::Condition(_)));
         let unmet = unmet.flat_map(|it| match it.text.as_str() {
             NOT_SLOW => run.alarms.iter().map(|alarm| Kind::Slow(alarm.watchdog)).collect(),
+            NO_BREACH => {
+                run.breaches.iter().map(|breach| Kind::Invariant(breach.invariant.clone())).collect()
+            }
             text => vec![Kind::False(text.to_owned())],
         });
         let unmet = unmet.map(|kind| Symptom { kind, is_unexpected: true });
@@ -99,6 +106,7 @@ impl Symptom {
         match &self.kind {
             Kind::Panic(_) => PANIC,
             Kind::Broken(guarantee) | Kind::Allowed { guarantee, .. } => guarantee.name(),
+            Kind::Invariant(_) => NO_BREACH,
             Kind::Slow(_) => NOT_SLOW,
             Kind::False(text) => text,
         }
@@ -108,8 +116,7 @@ impl Symptom {
     pub(super) fn expectation(&self) -> Option<String> {
         let guarantee = match &self.kind {
             Kind::Panic(_) => return None,
-            Kind::Slow(_) => return Some(NOT_SLOW.to_owned()),
-            Kind::False(text) => return Some(text.clone()),
+            Kind::Invariant(_) | Kind::Slow(_) | Kind::False(_) => return Some(self.name().to_owned()),
             Kind::Broken(guarantee) | Kind::Allowed { guarantee, .. } => *guarantee,
         };
         let lesson = Claim::Breaks { guarantee, seeds: Seeds::Some };
@@ -127,6 +134,7 @@ impl fmt::Display for Symptom {
             Kind::Allowed { guarantee, causes } => {
                 write!(formatter, "{guarantee} does not hold (allowed by {})", Cause::listed(causes))
             }
+            Kind::Invariant(name) => write!(formatter, "the invariant {name} is violated"),
             Kind::Slow(watchdog) => write!(formatter, "the watchdog {} reports something", watchdog.name()),
             Kind::False(text) => write!(formatter, "`{text}` is not met"),
         }

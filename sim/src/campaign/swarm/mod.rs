@@ -42,11 +42,20 @@ pub fn visit_all(
 
 /// A small scenario with what was found in a world; `None` if it was interrupted.
 pub fn shrink(shrinker: &Shrinker<'_>, fixed: &Fixed, number: u64, kind: &Kind) -> Option<Shrunk> {
-    let (scenario, _) = scenario_of(&World::draw(number, fixed)).ok()?;
+    let mut world = World::draw(number, fixed);
+    if let Kind::False(condition) = kind {
+        world.expect(condition);
+    }
+    let (scenario, _) = scenario_of(&world).ok()?;
     let mut found = shrinker.find((&scenario, 0), &[number], &|symptom| symptom.kind == *kind)?;
     // The small scenario has to fail, even if a setting allows the violation.
     found.symptom.is_unexpected = true;
     shrinker.shrink((&scenario, 0), &found)
+}
+
+/// What a smaller scenario must show of an outage. Other random numbers make it a little shorter or longer.
+pub fn outage_of(length_ns: u64) -> Kind {
+    Kind::False(format!("write-stall < {}ms", length_ns / 100_000_000 * 90))
 }
 
 /// The values of `cluster.protocol` that inject a bug.

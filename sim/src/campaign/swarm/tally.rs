@@ -1,6 +1,8 @@
 //! The visits of a swarm, added up. Their order does not matter, if each world is added once.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use tribunal_engine::rng::Rng;
 
@@ -8,6 +10,7 @@ use super::Visit;
 use crate::campaign::shrink::Kind;
 use crate::campaign::verdict::Exit;
 use crate::judge::situation::Situation;
+use crate::judge::watchdog::Stall;
 
 /// So many worlds are named as examples.
 const NAMED_MAX: usize = 10;
@@ -54,6 +57,10 @@ pub struct Tally {
     pub(crate) faults: u64,
     /// In how many worlds an action began in a state.
     pub(crate) situations: BTreeMap<(String, Situation), u64>,
+    /// The longest of the worlds' stalls, and its world.
+    pub(crate) stall: Option<(Stall, Reverse<u64>)>,
+    /// The same of their outages.
+    pub(crate) outage: (Duration, Reverse<u64>),
     pub(crate) simulated_ns: u64,
     /// Over all events of all worlds.
     pub(crate) hash: u64,
@@ -68,6 +75,8 @@ impl Tally {
         self.faults = self.faults.saturating_add(visit.faults);
         self.simulated_ns = self.simulated_ns.saturating_add(visit.simulated_ns);
         self.hash = self.hash.wrapping_add(Rng::from_seed(visit.trace_hash ^ visit.world).next_u64());
+        self.stall = self.stall.take().max(visit.stall.map(|stall| (stall, Reverse(visit.world))));
+        self.outage = self.outage.max((visit.outage, Reverse(visit.world)));
         for situation in visit.situations {
             *self.situations.entry(situation).or_default() += 1;
         }

@@ -1,11 +1,13 @@
 //! What is kept of one world.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_results::Cause;
 use tribunal_scenario::{Guarantee, Severity};
-use tribunal_worlds::{Accepted, Fixed, World};
+use tribunal_worlds::{Accepted, Class, Fixed, World};
 
 use crate::campaign::pool;
 use crate::campaign::shrink::{Kind, Symptom};
@@ -13,6 +15,7 @@ use crate::judge::promise::Verdict;
 use crate::judge::situation::{self, Situation};
 use crate::judge::summary;
 use crate::judge::summary::RunSummary;
+use crate::judge::watchdog::{self, Stall};
 
 /// The result of one world.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -30,6 +33,10 @@ pub struct Visit {
     pub(super) faults: u64,
     /// The action of each, with the states in which it began.
     pub(super) situations: BTreeSet<(String, Situation)>,
+    /// With the user's settings, the measure `write-stall`.
+    pub(super) stall: Option<Stall>,
+    /// The longest outage of a partition, whatever was left of the cluster.
+    pub(super) outage: Duration,
     pub(crate) simulated_ns: u64,
     pub(super) trace_hash: u64,
 }
@@ -63,11 +70,15 @@ impl Visit {
         };
         let plan = &scenario.variants[0];
         let run = crate::run::run_for_campaign(plan, empty.world);
-        let (.., summary) = summary::judge(&scenario, plan, &run);
+        let (measured, _, summary) = summary::judge(&scenario, plan, &run);
         let mut kinds: Vec<Kind> =
             Symptom::all_of(&scenario, plan, &summary).into_iter().map(|it| it.kind).collect();
         kinds.retain(|kind| !matches!(kind, Kind::Allowed { guarantee, causes } if causes.iter().all(|it| accepts(world, *guarantee, it))));
-        kinds.sort();
+        // Of violated invariants the first one is the cause of the others, so they keep their order.
+        kinds.sort_by(|one, other| match (one, other) {
+            (Kind::Invariant(_), Kind::Invariant(_)) => Ordering::Equal,
+            _ => one.cmp(other),
+        });
         let findings = kinds.into_iter().map(|kind| {
             let example = example(&summary, &kind).unwrap_or_default();
             (kind, example)
@@ -83,6 +94,10 @@ impl Visit {
                 .into_iter()
                 .map(|(action, state)| (action.to_owned(), state))
                 .collect(),
+            stall: (world.class == Class::Own)
+                .then(|| watchdog::write_stall(plan, &run, &measured))
+                .flatten(),
+            outage: summary.outage,
             simulated_ns: summary.simulated_ns,
             trace_hash: summary.trace_hash,
             ..empty
@@ -97,6 +112,9 @@ fn example(summary: &RunSummary, kind: &Kind) -> Option<String> {
         }
         Kind::Slow(watchdog) => {
             summary.alarms.iter().find(|it| it.watchdog == *watchdog).map(|it| it.text.clone())
+        }
+        Kind::Invariant(name) => {
+            summary.breaches.iter().find(|it| it.invariant == *name).map(|it| it.text.clone())
         }
         Kind::Panic(_) | Kind::False(_) => None,
     }

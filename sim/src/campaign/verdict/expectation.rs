@@ -141,11 +141,12 @@ fn subject(claim: &Claim) -> Option<Subject> {
         match quantity {
             Quantity::Violations(guarantee) => Some((0, Subject::Guarantee(guarantee.name().to_owned()))),
             Quantity::Failed | Quantity::Acked => Some((1, Subject::Sends)),
-            Quantity::Slow => Some((2, Subject::Alarms)),
+            Quantity::Slow | Quantity::BrokenInvariants => Some((2, Subject::Alarms)),
             Quantity::Percentile(..)
             | Quantity::Max(_)
             | Quantity::Rto(_)
             | Quantity::Unavailable(_)
+            | Quantity::WriteStall
             | Quantity::Lag(_)
             | Quantity::CatchUp(_)
             | Quantity::RecordsPerSecond

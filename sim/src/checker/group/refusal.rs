@@ -69,13 +69,13 @@ impl Refusal<'_, '_> {
         })
     }
 
-    /// Whenever a coordinator took or loaded an id under the name of the member, until the refusal. Not the arrivals
+    /// Whenever a coordinator took or loaded an id under the name of the member, until a time. Not the arrivals
     /// of the group: they lack what a deposed coordinator has said, and whom the next one has forgotten.
-    fn under_its_name(&self) -> Vec<(&ClusterEvent, &str)> {
+    fn under_its_name(&self, until: Instant) -> Vec<(&ClusterEvent, &str)> {
         let Some(name) = self.table.instance_id(&self.life.name) else { return Vec::new() };
         let is_its =
             |group: &str, instance: Option<&str>| group == self.life.group && instance == Some(name.as_str());
-        let before = self.run.view.cluster_events.iter().filter(|it| it.at <= self.at);
+        let before = self.run.view.cluster_events.iter().filter(|it| it.at <= until);
         let named = before.filter_map(|it| match &it.what {
             ClusterEventKind::Event(Event::GroupMemberJoined { group, member, instance, .. }) => {
                 is_its(group, instance.as_deref()).then_some((it, member.as_str()))
@@ -97,7 +97,7 @@ impl Refusal<'_, '_> {
     /// Kafka fences a member only if the coordinator has another id under its name. If that one is older than an id
     /// that was stored, the log must have lost something: otherwise it is KAFKA-10284.
     fn was_displaced(&self) -> Option<AllowedBy> {
-        let named = self.under_its_name();
+        let named = self.under_its_name(self.at);
         // Its id is the last that it owned something with, or else the first that it got.
         let owned = self.life.ownerships.last().map(|own| own.member.as_str());
         let &(got, id) = named
@@ -120,7 +120,14 @@ impl Refusal<'_, '_> {
 
     fn name_was_taken(&self) -> Option<AllowedBy> {
         let is_another = |member: &str| self.life.ownerships.iter().all(|own| own.member != member);
-        let named = self.under_its_name();
+        // A join takes the name when it is appended, and is reported only when it is committed. That can be after the refusal.
+        let later = self
+            .run
+            .history
+            .members
+            .iter()
+            .filter(|it| it.name == self.life.name && self.life.began < it.began);
+        let named = self.under_its_name(later.map(|it| it.began).min().unwrap_or(self.run.end).max(self.at));
         // A join that its coordinator could not commit appears only when the next one loads it.
         let is_first = |it: &ClusterEvent, member: &str| {
             is_join(it) || !named.iter().any(|(other, id)| is_join(other) && *id == member)
@@ -288,6 +295,21 @@ mod tests {
         assert_eq!(refused(5_000, &[]), "group.instance.id=desk");
         assert_eq!(refused(500, &["b"]), "group.instance.id=desk");
         assert_eq!([refused(500, &[]), refused(500, &["c"])], ["Broken"; 2], "it was forgotten before");
+    }
+
+    #[test]
+    fn a_name_was_taken_by_a_join_that_is_committed_after_the_refusal() {
+        let refused = |restarts: bool| {
+            verdict(ErrorCode::UnreleasedInstanceId, |sample| {
+                sample.joined(6_000, "b", Some("desk-0"));
+                if restarts {
+                    let next = sample.life("billing-0", "b");
+                    sample.sample.history.members[next].began = Instant::START.after(Duration::from_secs(5));
+                    sample.dies(next, 7_000);
+                }
+            })
+        };
+        assert_eq!([refused(false), refused(true)], ["group.instance.id=desk", "Broken"]);
     }
 
     #[test]

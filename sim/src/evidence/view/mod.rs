@@ -113,6 +113,8 @@ pub struct ClusterView {
     pub rot: Vec<BitFlip>,
     /// Whom faults hit and when, beyond their records.
     pub hits: super::fault::Hits,
+    /// Empty unless an expectation needs it.
+    pub journal: super::journal::Journal,
 }
 
 impl ClusterView {

@@ -19,10 +19,17 @@ use crate::run::RunOutcome;
 
 /// A sentence about the first latency of a condition that is above its bound; `None` if there is none, or nothing to say.
 pub fn cause(plan: &Plan, facts: RunFacts<'_>, condition: &Expr) -> Option<String> {
-    let is_watched = condition.quantities().iter().any(|(quantity, _)| **quantity == Quantity::Slow);
-    if let Some(alarms) = facts.measured.alarms.as_ref().filter(|alarms| is_watched && !alarms.is_empty()) {
-        let told = alarms.iter().map(|alarm| format!("Watchdog {}: {}", alarm.watchdog.name(), alarm.text));
-        return Some(told.collect::<Vec<_>>().join(" "));
+    let (quantities, measured) = (condition.quantities(), facts.measured);
+    let has = |wanted: Quantity| quantities.iter().any(|(quantity, _)| **quantity == wanted);
+    let alarms = measured.alarms.iter().flatten().filter(|_| has(Quantity::Slow));
+    let breaches = measured.breaches.iter().flatten().filter(|_| has(Quantity::BrokenInvariants));
+    let stall = measured.write_stall.iter().filter(|it| has(Quantity::WriteStall) && !it.text.is_empty());
+    let told: Vec<String> = (breaches.map(|it| format!("Invariant {}: {}", it.invariant, it.text)))
+        .chain(alarms.map(|it| format!("Watchdog {}: {}", it.watchdog.name(), it.text)))
+        .chain(stall.map(|it| it.text.clone()))
+        .collect();
+    if !told.is_empty() {
+        return Some(told.join(" "));
     }
     let (quantity, window) = too_large(facts, condition, None)?;
     let Value::Duration(figure) = facts.value(quantity, window)? else { return None };

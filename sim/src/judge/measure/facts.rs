@@ -232,6 +232,12 @@ impl Facts for RunFacts<'_> {
             Quantity::NetworkUse => resources::value(&self.measured.resources, Resource::Network, window),
             Quantity::LostBy(fault) => self.measured.lost_by_fault.get(fault).copied().map(Value::Count),
             Quantity::Slow => self.measured.alarms.as_ref().map(|alarms| Value::Count(alarms.len() as u64)),
+            Quantity::BrokenInvariants => {
+                self.measured.breaches.as_ref().map(|all| Value::Count(all.len() as u64))
+            }
+            Quantity::WriteStall => {
+                self.measured.write_stall.as_ref().map(|stall| Value::Duration(stall.length))
+            }
             Quantity::LostWindow => self.measured.lost_window.map(Value::Duration),
             Quantity::Percentile(_, metric) | Quantity::Max(MaxOf::Metric(metric)) => {
                 self.latency(quantity, *metric, window)

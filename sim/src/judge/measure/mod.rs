@@ -85,7 +85,8 @@ use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{ProducerInfo, Send, SendOutcome};
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::Phase;
-use crate::judge::watchdog::Alarm;
+use crate::judge::invariant::Breach;
+use crate::judge::watchdog::{Alarm, Stall};
 use crate::run::RunOutcome;
 
 /// How long before a fault a send that it hits may have been wanted.
@@ -246,6 +247,10 @@ pub struct Measured {
     pub sites: Vec<Measured>,
     /// What the watchdogs report; `None` unless an expectation asks for it.
     pub alarms: Option<Vec<Alarm>>,
+    /// The invariants that were violated; `None` unless an expectation asks for them.
+    pub breaches: Option<Vec<Breach>>,
+    /// The measure `write-stall`, likewise.
+    pub write_stall: Option<Stall>,
 }
 
 impl Measured {
@@ -406,6 +411,8 @@ fn measure_site(plan: &Plan, run: &RunOutcome) -> Measured {
         across: Across::default(),
         sites: Vec::new(),
         alarms: None,
+        breaches: None,
+        write_stall: None,
         lost_by_fault: losses.map(|_| loss::by_fault(plan, run)).unwrap_or_default(),
         outages: Vec::new(),
         impact: Impact::default(),

@@ -20,15 +20,14 @@ use crate::judge::state::State;
 const TRUNCATIONS_MAX: u32 = 2;
 
 impl Watched<'_> {
-    fn cluster_events(&self) -> &[ClusterEvent] {
+    pub(super) fn cluster_events(&self) -> &[ClusterEvent] {
         let all = &self.run.view.cluster_events;
         &all[..all.partition_point(|it| self.until.is_none_or(|until| it.at < until))]
     }
 
     /// Whether a moment of the load is so long after the last fault.
-    fn has_settled(&self, at: Instant, patience: Duration) -> bool {
-        at < self.run.load().1
-            && self.quiet.iter().any(|quiet| quiet.is_whole && quiet.has_settled(at, patience))
+    pub(super) fn has_settled(&self, at: Instant, patience: Duration) -> bool {
+        at < self.run.load().1 && self.quiet.iter().any(|quiet| quiet.has_settled(at, patience))
     }
 }
 
@@ -146,8 +145,7 @@ pub(super) fn fenced_leader(site: &Watched<'_>) -> Option<String> {
 
 pub(super) fn sequence_gap(site: &Watched<'_>) -> Option<String> {
     // A broker that has forgotten a producer accepts any sequence number.
-    let remembers = site.run.end().since(Instant::START) + site.plan.tolerance.clock
-        < site.plan.cluster.config.producer_id_expiration;
+    let remembers = site.run.keeps_producers(site.plan);
     let is_whole = |partition: &TopicPartition| {
         site.run
             .view

@@ -1,16 +1,18 @@
 //! Watchdogs report harm that breaks no guarantee: a stall, needless work, or a decision that a correct cluster does not make.
 //!
-//! Their bounds follow from the settings, and are sums of every timeout that may have to pass. Time counts only while no fault is at
-//! work ([`quiet`]). They run only if an expectation asks for the measure `slow`.
+//! Their bounds follow from the settings, and are sums of every timeout that may have to pass. Time counts while no fault is
+//! active ([`quiet`]), or while enough machines can reach each other ([`reach`]). They run only if an expectation asks for the measure `slow`.
 
 mod conduct;
 mod quiet;
+mod reach;
+mod refusals;
 mod stalls;
 #[cfg(test)]
 mod tests;
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 use tribunal_scenario::Plan;
 
 use super::measure::Measured;
@@ -37,6 +39,8 @@ pub enum Watchdog {
     FencedLeader,
     /// The sequence numbers of a producer have a gap.
     SequenceGap,
+    /// A broker returns an error that nothing explains.
+    NeedlessRefusal,
 }
 
 impl Watchdog {
@@ -53,6 +57,7 @@ impl Watchdog {
             Watchdog::RepeatedTruncation => "repeated-truncation",
             Watchdog::FencedLeader => "fenced-leader",
             Watchdog::SequenceGap => "sequence-gap",
+            Watchdog::NeedlessRefusal => "needless-refusal",
         }
     }
 }
@@ -63,6 +68,15 @@ pub struct Alarm {
     /// Which one.
     pub watchdog: Watchdog,
     /// What it has seen, in a sentence.
+    pub text: String,
+}
+
+/// A time in which a partition acknowledged no write, although enough brokers and controllers could reach each other.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+pub struct Stall {
+    /// How long it was.
+    pub length: Duration,
+    /// Where, when and during which faults, in a sentence.
     pub text: String,
 }
 
@@ -79,7 +93,7 @@ struct Watched<'r> {
 /// Gives the sentence of an alarm.
 type Watch = fn(&Watched<'_>) -> Option<String>;
 
-const ALL: [(Watchdog, Watch); 9] = [
+const ALL: [(Watchdog, Watch); 10] = [
     (Watchdog::WriteStall, stalls::of_writes),
     (Watchdog::ReadStall, stalls::of_reads),
     (Watchdog::ReplicaStall, stalls::of_replicas),
@@ -89,18 +103,28 @@ const ALL: [(Watchdog, Watch); 9] = [
     (Watchdog::RepeatedTruncation, conduct::repeated_truncation),
     (Watchdog::FencedLeader, conduct::fenced_leader),
     (Watchdog::SequenceGap, conduct::sequence_gap),
+    (Watchdog::NeedlessRefusal, refusals::needless_refusal),
 ];
 
-/// At most one alarm of each watchdog.
-pub(crate) fn alarms(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<Alarm> {
+fn sites<'r>(plan: &'r Plan, run: &'r RunOutcome, measured: &'r Measured) -> Vec<Watched<'r>> {
     let figures = if measured.sites.is_empty() { std::slice::from_ref(measured) } else { &measured.sites };
     let sites = plan.each_site().zip(run.each_site()).zip(figures).map(|((plan, run), measured)| {
         let plan = run.altered.as_deref().unwrap_or(plan);
         let until = quiet::permitted_harm(plan, run);
-        Watched { plan, run, measured, until, quiet: quiet::of(plan, run, until) }
+        Watched { plan, run, measured, until, quiet: quiet::of(run, until) }
     });
-    let sites: Vec<Watched<'_>> = sites.collect();
+    sites.collect()
+}
+
+/// At most one alarm of each watchdog.
+pub(crate) fn alarms(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<Alarm> {
+    let sites = sites(plan, run, measured);
     let alarm =
         |(watchdog, watch): (Watchdog, Watch)| Some(Alarm { watchdog, text: sites.iter().find_map(watch)? });
     ALL.into_iter().filter_map(alarm).collect()
+}
+
+/// The measure `write-stall`; `None` if no such time lasted a second.
+pub(crate) fn write_stall(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Option<Stall> {
+    sites(plan, run, measured).iter().filter_map(stalls::longest_of_writes).max()
 }

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
-use tribunal_scenario::action::{Action, Hardware};
 use tribunal_scenario::plan::Reached;
 
-use crate::evidence::fault::{FaultRecord, FaultTarget};
+use crate::evidence::fault::{FaultRecord, first_faulty_disk};
 use crate::evidence::history::{History, Send};
 use crate::judge::measure::Span;
 use crate::ledger::{Harm, Why};
@@ -19,12 +18,10 @@ const ROUND_TRIPS: u32 = 30;
 /// Time for work and disks.
 const SLACK: Duration = Duration::from_secs(1);
 
-/// A time in which no fault begins or ends, and none is at work but those that keep brokers or controllers down.
+/// A time without faults.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Quiet {
     pub(super) span: Span,
-    /// Whether no fault keeps anybody down.
-    pub(super) is_whole: bool,
     /// Whether no fault has fired yet, so there is nothing to recover from.
     pub(super) is_first: bool,
 }
@@ -43,13 +40,9 @@ pub(super) fn permitted_harm(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
         !matches!(entry.harm, Harm::Dropped(_))
             && entry.permit.as_ref().is_some_and(|permit| permit.why != Why::Passes)
     });
-    let of_disks = run.faults.iter().filter(|fault| {
-        let action = fault.planned(plan).map(|(_, injection)| &injection.action);
-        action.is_some_and(|action| matches!(action, Action::Disk(_)) && action.hardware() != Hardware::Legal)
-    });
     let is_tight = plan.tight_limits().iter().any(|limit| limit.reached == Reached::Always);
     let from_the_start = (is_tight || run.abandoned.is_some()).then_some(Instant::START);
-    let began = lasting.map(|entry| entry.at).chain(of_disks.filter_map(|fault| fault.began));
+    let began = lasting.map(|entry| entry.at).chain(first_faulty_disk(plan, &run.faults));
     began.chain(from_the_start).chain(first_overtaken(plan, &run.history)).min()
 }
 
@@ -72,34 +65,39 @@ fn first_overtaken(plan: &Plan, history: &History) -> Option<Instant> {
     history.sends.iter().filter_map(of_producer).min()
 }
 
-/// The quiet times from the start of the load to `until`, or to the end of the run.
-pub(super) fn of(plan: &Plan, run: &RunOutcome, until: Option<Instant>) -> Vec<Quiet> {
+/// The times between the start of the load and `until` in which none of these faults begins or ends, each with those that are active.
+pub(super) fn steady<'r>(
+    run: &RunOutcome,
+    faults: impl Iterator<Item = &'r FaultRecord>,
+    until: Option<Instant>,
+) -> Vec<(Span, Vec<&'r FaultRecord>)> {
     let (start, end) = (run.load().0, until.unwrap_or_else(|| run.end()));
-    let only_keeps_down = |fault: &FaultRecord| {
-        let is_node =
-            |target: &FaultTarget| matches!(target, FaultTarget::Broker(_) | FaultTarget::Controller(_));
-        fault.targets.iter().all(is_node)
-            && fault.planned(plan).is_some_and(|(_, injection)| {
-                matches!(injection.action, Action::Crash | Action::PowerLoss) && injection.stagger.is_none()
-            })
-    };
-    // When the numbers of the two kinds of faults change, and by how much.
-    let mut changes: Vec<(Instant, [i64; 2])> = vec![(end, [0, 0])];
-    for fault in &run.faults {
+    let mut changes = vec![(end, None)];
+    for fault in faults {
         let Some(began) = fault.began else { continue };
-        let by = |change: i64| if only_keeps_down(fault) { [change, 0] } else { [0, change] };
-        changes.extend([(began, by(1)), (fault.ended.unwrap_or(end), by(-1))]);
+        changes.extend([(began, Some(fault)), (fault.ended.unwrap_or(end).max(began), Some(fault))]);
     }
-    changes.sort_unstable();
-    let (mut quiet, mut since, mut down, mut others) = (Vec::new(), start, 0, 0);
-    for (index, (at, [more_down, more_others])) in changes.into_iter().enumerate() {
+    changes.sort_by_key(|(at, _)| *at);
+    let (mut times, mut since, mut active) = (Vec::new(), start, Vec::<&FaultRecord>::new());
+    for (at, fault) in changes {
         let span = Span { start: since, end: at.min(end) };
-        if others == 0 && span.start < span.end {
-            quiet.push(Quiet { span, is_whole: down == 0, is_first: index == 0 });
+        if span.start < span.end {
+            times.push((span, active.clone()));
         }
-        (since, down, others) = (at, down + more_down, others + more_others);
+        since = at;
+        match active.iter().position(|known| fault.is_some_and(|fault| std::ptr::eq(*known, fault))) {
+            Some(place) => _ = active.remove(place),
+            None => active.extend(fault),
+        }
     }
-    quiet
+    times
+}
+
+/// Those without any fault.
+pub(super) fn of(run: &RunOutcome, until: Option<Instant>) -> Vec<Quiet> {
+    let first = run.faults.iter().filter_map(|fault| fault.began).min();
+    let calm = steady(run, run.faults.iter(), until).into_iter().filter(|(_, active)| active.is_empty());
+    calm.map(|(span, _)| Quiet { span, is_first: first.is_none_or(|first| span.end <= first) }).collect()
 }
 
 /// How long it may take until every partition is served again: the quorum elects a leader, a session ends, a follower leaves the ISR,

@@ -1,33 +1,32 @@
 //! The watchdogs for what does not happen in time.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
-use tribunal_engine::time::Instant;
 use tribunal_results::format;
-use tribunal_scenario::action::Action;
-use tribunal_scenario::reassignment::Placement;
 
-use super::Watched;
 use super::quiet::{Quiet, recovery, recovery_of_clients};
+use super::reach::{Reach, Service};
+use super::{Stall, Watched};
 use crate::evidence::history::{Send, SendOutcome};
-use crate::judge::measure::{Availability, Span};
+use crate::judge::measure::{Availability, STOP_MIN, Span};
 use crate::judge::state::State;
 
+/// The parts of outages that lie in a time, and are longer than `patience`.
+fn overdue(of: &Availability, within: Span, patience: Duration) -> impl Iterator<Item = Span> {
+    let parts = of
+        .outages
+        .iter()
+        .map(move |it| Span { start: within.start.max(it.start), end: within.end.min(it.end) });
+    parts.filter(move |part| part.start < part.end && part.length() > patience)
+}
+
 impl Watched<'_> {
-    /// The parts of outages that lie in one quiet time, and are longer than `patience`.
-    fn overdue<'w>(
-        &'w self,
-        of: &'w Availability,
-        patience: Duration,
-    ) -> impl Iterator<Item = (&'w Quiet, Span)> {
-        let shared = |quiet: &'w Quiet, outage: &Span| {
-            (quiet, Span { start: quiet.span.start.max(outage.start), end: quiet.span.end.min(outage.end) })
-        };
-        let long = self.quiet.iter().filter(move |quiet| quiet.span.length() > patience);
-        let parts = long.flat_map(move |quiet| of.outages.iter().map(move |outage| shared(quiet, outage)));
-        parts.filter(move |(_, part)| part.start < part.end && part.length() > patience)
+    /// The first such part in a time without faults.
+    fn overdue_when_quiet(&self, of: &Availability, patience: Duration) -> Option<Span> {
+        self.quiet.iter().find_map(|quiet| overdue(of, quiet.span, patience).next())
     }
 
     /// Whether a client shares its `transactional.id` with others.
@@ -68,33 +67,14 @@ impl Watched<'_> {
         its.zip(send.completed)
             .is_some_and(|(its, end)| end.since(its.began) >= plan.config.transaction_timeout)
     }
-
-    /// Whether the machines that run are enough for a partition. A transaction would need its coordinator, too.
-    fn can_serve(&self, partition: &TopicPartition, at: Instant) -> bool {
-        let (plan, state) = (self.plan, State::at(&self.run.view, at));
-        let voters = plan.cluster.controller_ids().filter(|voter| !state.down.contains(voter)).count();
-        let Some((decided, view)) =
-            state.partitions.get(partition).zip(self.run.view.partitions.get(partition))
-        else {
-            return false;
-        };
-        let Some(topic) = plan.topics.iter().find(|topic| topic.name == partition.topic) else {
-            return false;
-        };
-        let down = view.replicas.keys().filter(|replica| state.down.contains(replica)).count();
-        2 * voters > usize::from(plan.cluster.controllers)
-            && usize::from(topic.replication.unsigned_abs()) >= down + view.highest_min_insync_replicas
-            && decided.isr.iter().chain(decided.eligible).any(|replica| !state.down.contains(replica))
-            && plan
-                .producers
-                .iter()
-                .any(|it| it.topic == topic.name && plan.first_transactional_id(&it.name).is_none())
-    }
 }
 
-fn stalled(what: &str, part: Span, patience: Duration) -> String {
+const NO_FAULT: &str = "no fault prevented it";
+const ENOUGH: &str = "enough brokers and controllers could reach each other";
+
+fn stalled(what: &str, part: Span, although: &str, patience: Duration) -> String {
     format!(
-        "{what} for {} from {}, although no fault prevented it; the timeouts add up to {}.",
+        "{what} for {} from {}, although {although}; the timeouts add up to {}.",
         format::time(part.length()),
         format::moment(part.start.as_nanos()),
         format::time(patience)
@@ -102,23 +82,50 @@ fn stalled(what: &str, part: Span, patience: Duration) -> String {
 }
 
 pub(super) fn of_writes(site: &Watched<'_>) -> Option<String> {
-    let patience = recovery_of_clients(site.plan);
+    let (patience, times) =
+        (recovery_of_clients(site.plan), Reach::of_writers(site.plan, site.run, site.until));
     let of_partition = site.measured.partitions.iter().find_map(|(partition, availability)| {
-        let is_due = |(quiet, part): &(&Quiet, Span)| {
-            (quiet.is_whole || site.can_serve(partition, part.start.after(patience)))
-                && site.is_missed(partition, *part, patience)
-        };
-        let (_, part) = site.overdue(availability, patience).find(is_due)?;
-        Some(stalled(&format!("{partition} acknowledged no write"), part, patience))
+        let what = format!("{partition} acknowledged no write");
+        times.iter().find_map(|reach| {
+            let part = overdue(availability, reach.span, patience).find(|part| {
+                (reach.is_whole() || reach.serves(partition, part.start.after(patience)) == Service::Due)
+                    && site.is_missed(partition, *part, patience)
+            })?;
+            Some(stalled(&what, part, if reach.is_whole() { NO_FAULT } else { ENOUGH }, patience))
+        })
     });
     of_partition.or_else(|| {
         site.measured.clients.iter().filter(|(client, _)| !site.is_fenced_on_purpose(client)).find_map(
             |(client, availability)| {
-                let (_, part) = site.overdue(availability, patience).find(|(quiet, _)| quiet.is_whole)?;
-                Some(stalled(&format!("Client {client} could not write"), part, patience))
+                let part = site.overdue_when_quiet(availability, patience)?;
+                Some(stalled(&format!("Client {client} could not write"), part, NO_FAULT, patience))
             },
         )
     })
+}
+
+/// The longest time in which a partition acknowledged no write, although enough brokers and controllers could reach each other.
+pub(super) fn longest_of_writes(site: &Watched<'_>) -> Option<Stall> {
+    let times = Reach::of_writers(site.plan, site.run, None);
+    let mut parts = Vec::new();
+    for (partition, availability) in &site.measured.partitions {
+        for reach in &times {
+            parts.extend(overdue(availability, reach.span, STOP_MIN).map(|part| (part, partition, reach)));
+        }
+    }
+    parts.sort_by_key(|(part, ..)| Reverse(part.length()));
+    let (part, partition, reach) = parts.into_iter().find(|(part, partition, reach)| {
+        (reach.is_whole()
+            || reach.serves(partition, part.start.after(part.length() / 2)) != Service::Impossible)
+            && site.is_missed(partition, *part, part.length() / 2)
+    })?;
+    let text = format!(
+        "{partition} acknowledged no write for {} from {}, {}.",
+        format::time(part.length()),
+        format::moment(part.start.as_nanos()),
+        reach.in_words()
+    );
+    Some(Stall { length: part.length(), text })
 }
 
 pub(super) fn of_reads(site: &Watched<'_>) -> Option<String> {
@@ -126,33 +133,28 @@ pub(super) fn of_reads(site: &Watched<'_>) -> Option<String> {
     if site.plan.writers().any(|writer| writer.config.acks != Acks::All) {
         return None;
     }
-    let patience = recovery_of_clients(site.plan);
+    let (patience, times) =
+        (recovery_of_clients(site.plan), Reach::of_readers(site.plan, site.run, site.until));
     site.measured.readers.iter().find_map(|(reader, availability)| {
-        let (_, part) = site.overdue(availability, patience).find(|(quiet, _)| quiet.is_whole)?;
-        Some(stalled(&format!("Consumer {reader} received no record"), part, patience))
+        times.iter().find_map(|reach| {
+            let is_due = |part: &Span| reach.is_whole() || reach.serves_readers(part.start.after(patience));
+            let part = overdue(availability, reach.span, patience).find(is_due)?;
+            let although = if reach.is_whole() { NO_FAULT } else { ENOUGH };
+            Some(stalled(&format!("Consumer {reader} received no record"), part, although, patience))
+        })
     })
 }
 
 pub(super) fn of_replicas(site: &Watched<'_>) -> Option<String> {
     let (plan, patience) = (site.plan, recovery(site.plan));
-    let injections = || plan.faults.iter().flat_map(|fault| &fault.injections);
-    let wanted = |partition: &TopicPartition| {
-        let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
-        let reassigned = injections().filter_map(|injection| match &injection.action {
-            Action::Reassign { placement: Placement::Given(all), .. } => all.get(partition).map(Vec::len),
-            _ => None,
-        });
-        reassigned.chain([usize::from(topic.replication.unsigned_abs())]).min()
-    };
     let mut long = site.quiet.iter().filter(|quiet| {
-        quiet.is_whole
-            && quiet.span.length() > patience
-            && !plan.topics.iter().any(|topic| topic.is_throttled())
+        quiet.span.length() > patience && !plan.topics.iter().any(|topic| topic.is_throttled())
     });
     long.find_map(|quiet| {
         let due = Span { start: quiet.span.start, end: quiet.span.start.after(patience) };
         let state = State::at(&site.run.view, due.end);
-        let (partition, _) = state.partitions.iter().find(|(name, it)| Some(it.isr.len()) < wanted(name))?;
+        let (partition, _) =
+            state.partitions.iter().find(|(name, it)| Some(it.isr.len()) < plan.fewest_replicas(name))?;
         Some(format!(
             "A replica of {partition} was out of sync at {}, after {} without a fault.",
             format::moment(due.end.as_nanos()),
@@ -176,9 +178,8 @@ pub(super) fn unknown_outcome(site: &Watched<'_>) -> Option<String> {
             // A send that waited for earlier ones shows only that its producer is overloaded.
             let completed = send.completed.filter(|_| send.abandoned().is_none() && !why.only_waited())?;
             let why = why.explanation();
-            let is_in = |quiet: &Quiet| {
-                quiet.is_whole && quiet.has_settled(send.invoked, patience) && completed < quiet.span.end
-            };
+            let is_in =
+                |quiet: &Quiet| quiet.has_settled(send.invoked, patience) && completed < quiet.span.end;
             let is_needless = site.quiet.iter().any(is_in)
                 && !site.is_in_expired_transaction(producer.table.as_ref(), send);
             is_needless.then(|| {

@@ -1,24 +1,26 @@
 //! Each watchdog is silent on a correct run, and reports the harm that is put into the evidence of that run.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::event::{ElectionReason, Event, TruncationReason};
 use tribunal_engine::id::NodeId;
+use tribunal_engine::message::ApiKey;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::batches;
 
 use super::*;
 use crate::evidence::history::{Send, SendFailure, SendOutcome};
+use crate::evidence::journal::Refusal;
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, Rebalance};
 use crate::judge::measure::{Span, measure};
+use crate::judge::state::State;
 use crate::sample::orders;
 
 /// The timeouts add up to about 13 s.
 const SCENARIO: &str = r#"format = 1
 name = "Watched"
+expect = [{ that = "slow == 0" }]
 run = { duration = "50s", network = "direct" }
 topic.orders = { replication = 3, config = { "min.insync.replicas" = 2 } }
 fault.crash = { at = "2s", action = "crash", target = "leader(orders/0)", for = "3s" }
@@ -55,7 +57,19 @@ struct Case {
 
 impl Case {
     fn new() -> Case {
-        let text = SCENARIO.replace("CLIENT", CLIENT);
+        Case::of(SCENARIO)
+    }
+
+    /// With a fault that begins after 10 s and lasts, and perhaps a bug.
+    fn with(fault: &str, protocol: &str) -> Case {
+        let more = format!(
+            "fault.lasting = {{ at = \"10s\", {fault} }}\n[cluster]\nprotocol = \"{protocol}\"\n[cluster.config]"
+        );
+        Case::of(&SCENARIO.replace("[cluster.config]", &more))
+    }
+
+    fn of(scenario: &str) -> Case {
+        let text = scenario.replace("CLIENT", CLIENT);
         let (mut scenario, _) =
             tribunal_scenario::parse("watched.toml", &text).unwrap_or_else(|problems| panic!("{problems}"));
         let plan = scenario.variants.remove(0);
@@ -217,4 +231,71 @@ fn a_missing_batch_is_a_gap_in_the_sequence_numbers() {
     all.remove(all.len() - 5);
     *log = all.concat().into();
     assert_eq!(case.reported(), ["sequence-gap"]);
+}
+
+fn cut(one: &str, other: &str) -> String {
+    format!(r#"action = "partition", side-a = "{one}", side-b = "{other}""#)
+}
+
+#[test]
+fn writes_must_resume_during_a_partition_that_leaves_enough_replicas() {
+    let fault = cut("leader(orders/0)", "any-follower(orders/0)");
+    assert_eq!(Case::with(&fault, "safe").reported(), NOTHING);
+    assert_eq!(Case::with(&fault, "lagging-follower-stays-in-isr").reported(), ["write-stall"]);
+}
+
+#[test]
+fn a_partition_that_kafka_cannot_work_around_is_no_stall() {
+    for other in ["followers(orders/0)", "producer shop"] {
+        let case = Case::with(&cut("leader(orders/0)", other), "safe");
+        let measured = measure(&case.plan, &case.run);
+        assert!(
+            measured.longest_outage().is_some_and(|(_, it)| it.length() > Duration::from_secs(30)),
+            "{other}"
+        );
+        assert_eq!(case.reported_with(&measured), NOTHING, "{other}");
+        let stall = write_stall(&case.plan, &case.run, &measured);
+        assert!(stall.is_none_or(|it| it.length < Duration::from_secs(5)), "{other}");
+    }
+}
+
+#[test]
+fn a_paused_leader_stalls_writes_until_it_is_replaced_and_readers_must_follow() {
+    let case = Case::with(r#"action = "pause", target = "leader(orders/0)""#, "safe");
+    let mut measured = measure(&case.plan, &case.run);
+    let stall = write_stall(&case.plan, &case.run, &measured).expect("a session has to end");
+    assert!((1..6).contains(&stall.length.as_secs()), "{stall:?}");
+    assert_eq!(case.reported_with(&measured), NOTHING);
+    let outage = Span { start: case.at(20), end: case.at(45) };
+    measured.readers.values_mut().next().expect("a consumer").outages.push(outage);
+    assert_eq!(case.reported_with(&measured), ["read-stall"]);
+}
+
+#[test]
+fn a_leader_with_enough_replicas_in_sync_must_not_refuse_writes() {
+    let fault = r#"action = "slow-link", target = "link(all-brokers, all-controllers)", latency = "150ms" }
+fault.cut = { at = "12s", for = "4s", action = "partition", side-a = "leader(orders/0)", side-b = "any-follower(orders/0)""#;
+    assert_eq!(Case::with(fault, "safe").reported(), NOTHING);
+    assert_eq!(Case::with(fault, "writes-refused-during-isr-change").reported(), ["needless-refusal"]);
+}
+
+#[test]
+fn other_errors_need_a_reason_too() {
+    let mut case = Case::new();
+    let leader = State::at(&case.run.view, case.at(40)).partitions[&orders()].leader.expect("a leader");
+    let follower = NodeId(leader.0 % 3 + 1);
+    for (seconds, node, api, error, is_needless) in [
+        (40, leader, ApiKey::Produce, ErrorCode::NotLeaderOrFollower, true),
+        (40, follower, ApiKey::Produce, ErrorCode::NotLeaderOrFollower, false),
+        (40, leader, ApiKey::Fetch, ErrorCode::OffsetOutOfRange, true),
+        (40, follower, ApiKey::Fetch, ErrorCode::OffsetOutOfRange, false),
+        (40, leader, ApiKey::OffsetCommit, ErrorCode::CoordinatorNotAvailable, true),
+        (6, leader, ApiKey::OffsetCommit, ErrorCode::CoordinatorNotAvailable, false),
+        (3, follower, ApiKey::EndTxn, ErrorCode::UnknownServerError, true),
+    ] {
+        let (at, partition) = (case.at(seconds), Some(orders()));
+        case.run.view.journal.refusals =
+            vec![Refusal { asked: at, at, node, api, partition, is_transactional: false, error }];
+        assert_eq!(case.reported() == ["needless-refusal"], is_needless, "{error:?} at {seconds} s");
+    }
 }

@@ -1,6 +1,7 @@
 //! Follows one partition, of any topic: its replicas, what its leaders commit, and the damage to its files.
 
 mod obstacle;
+mod present;
 mod takeover;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,7 +54,7 @@ struct LeadershipEnd {
 }
 
 #[derive(Debug)]
-pub(super) struct Log {
+pub(crate) struct Log {
     name: TopicPartition,
     /// `None` if a reassignment may change it.
     replication: Option<usize>,

@@ -38,7 +38,7 @@ impl Cluster {
     pub(in crate::run) fn expect_alteration(&mut self, alteration: &Alteration) {
         let weakened = self.weakened.get_or_insert_with(|| self.plan.clone());
         weakened.weaken(alteration);
-        self.recorder.take_alteration(weakened, alteration);
+        self.recorder.take_alteration(self.simulation.now(), weakened, alteration);
     }
 
     /// The operator is about to throttle a reassignment.

@@ -16,6 +16,7 @@ mod sampler;
 mod scraper;
 mod sites;
 mod speeds;
+mod tap;
 mod usage;
 mod witness;
 mod world;
@@ -32,6 +33,7 @@ pub(super) use requests::ActiveRequestFault;
 use requests::{AtBroker, RequestFaults};
 pub(super) use speeds::Speed;
 use speeds::Speeds;
+use tap::{Tap, Taps};
 use tribunal_engine::broker::BrokerSettings;
 use tribunal_engine::controller::ControllerSettings;
 use tribunal_engine::driver::{BootError, Platform as _, ShutdownSignal, start_broker, start_controller};
@@ -108,6 +110,8 @@ pub struct Cluster {
     pub(super) load_clock: Option<LoadClock>,
     speeds: Speeds,
     requests: Rc<RequestFaults>,
+    /// There if the run keeps a journal.
+    taps: Option<Rc<Taps>>,
     /// The clusters of the other sites.
     others: Vec<Cluster>,
 }
@@ -142,6 +146,7 @@ impl Cluster {
         };
         recorder.listen(plan);
         Cluster {
+            taps: Taps::new(plan, &recorder, simulation.handle(), &nodes).map(Rc::new),
             simulation,
             recorder,
             plan: plan.clone(),
@@ -408,10 +413,11 @@ impl Cluster {
                     clock: platform.clock().clone(),
                 })
             });
-        let observer = Rc::new(
-            Witness::new(recorder, self.handle(), host, node, told, halt.clone())
-                .with(interceptor, self.sampler()),
-        );
+        let observer = Rc::new(Witness::new(recorder, self.handle(), host, node, told, halt.clone()).with(
+            interceptor,
+            self.sampler(),
+            self.taps.clone().map(|taps| Tap::new(taps, node)),
+        ));
         self.note(Some(node), ClusterEventKind::Started);
         let (broker_stops, controller_stops) = (ShutdownSignal::new(), ShutdownSignal::new());
         let (is_broker, is_controller) = self.roles(node);

@@ -12,7 +12,10 @@ use tribunal_scenario::plan::Alteration;
 use crate::checker::Checker;
 use crate::evidence::damage::Damage;
 use crate::evidence::fault::Hits;
-use crate::evidence::view::{BitFlip, ClusterEvent, ClusterEventKind, ClusterView, is_internal};
+use crate::evidence::journal::{Action, Journal, Step};
+use crate::evidence::view::{
+    BitFlip, ClusterEvent, ClusterEventKind, ClusterView, is_internal, partition_of,
+};
 use crate::ledger::Listener;
 
 /// The record of a run. Shared by everybody who has something to say.
@@ -22,6 +25,7 @@ pub struct Recorder {
     /// There from when the cluster is made.
     listener: RefCell<Option<Listener>>,
     watched: Cell<bool>,
+    keeps_steps: Cell<bool>,
 }
 
 impl Recorder {
@@ -33,12 +37,26 @@ impl Recorder {
             checkers: RefCell::new(checkers),
             listener: RefCell::new(None),
             watched: Cell::new(false),
+            keeps_steps: Cell::new(false),
         }
     }
 
     /// Begins the ledger of a run of this plan.
     pub(super) fn listen(&self, plan: &Plan) {
         self.listener.replace(Some(Listener::new(plan)));
+        self.keeps_steps.set(plan.recording.actions);
+    }
+
+    /// Adds to the journal.
+    pub(super) fn write(&self, write: impl FnOnce(&mut Journal)) {
+        write(&mut self.view.borrow_mut().journal);
+    }
+
+    /// Adds a step to the journal, if it has steps.
+    fn note(&self, step: impl FnOnce() -> Option<Step>) {
+        if self.keeps_steps.get() {
+            self.write(|journal| journal.steps.extend(step()));
+        }
     }
 
     fn tell(&self, tell: impl FnOnce(&mut Listener)) {
@@ -48,6 +66,10 @@ impl Recorder {
     /// Notes what a fault did to the files of a disk.
     pub(super) fn take_damage(&self, all: &[Damage]) {
         self.tell(|listener| listener.take_damage(all));
+        self.note(|| {
+            let Damage { at, node, .. } = *all.first()?;
+            Some(Step { at, node, log: None, action: Action::Damaged(all.to_vec()) })
+        });
     }
 
     /// Takes out what has written the ledger so far.
@@ -63,6 +85,11 @@ impl Recorder {
     /// Takes a happening; true if a state somebody waits for may have been reached.
     pub fn take(&self, cluster_event: &ClusterEvent) -> bool {
         let decisive = self.watched.get() && changes_state(&cluster_event.what);
+        self.note(|| {
+            let ClusterEvent { at, node, what } = cluster_event;
+            let log = if let ClusterEventKind::Event(event) = what { partition_of(event) } else { None };
+            Some(Step { at: *at, node: (*node)?, log: log.cloned(), action: Action::Happened(what.clone()) })
+        });
         let mut view = self.view.borrow_mut();
         view.take(cluster_event);
         self.tell(|listener| listener.hear(cluster_event));
@@ -85,12 +112,15 @@ impl Recorder {
     pub(super) fn take_start(&self, at: Instant, log: &TopicPartition, broker: NodeId, start: Offset) {
         self.view.borrow_mut().take_start(at, log, broker, start);
         self.tell(|listener| listener.take_start(at, log, broker, start));
+        self.note(|| Some(Step { at, node: broker, log: Some(log.clone()), action: Action::Starts(start) }));
     }
 
     /// Notes that settings change, and the weakest ones so far.
-    pub(super) fn take_alteration(&self, weakened: &Plan, alteration: &Alteration) {
+    pub(super) fn take_alteration(&self, at: Instant, weakened: &Plan, alteration: &Alteration) {
         self.view.borrow_mut().take_alteration(weakened, alteration);
         self.tell(|listener| listener.take_settings(weakened));
+        let action = || Action::Altered(weakened.clone().into());
+        self.note(|| Some(Step { at, node: NodeId::NONE, log: None, action: action() }));
     }
 
     /// Notes whom a fault hit.

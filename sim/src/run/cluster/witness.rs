@@ -8,12 +8,14 @@ use tribunal_engine::controller::Controller;
 use tribunal_engine::driver::{Interceptor, Observer};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::machine::{Effect, Input};
 use tribunal_engine::metrics::Snapshot;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Now;
 use tribunal_runtime::{HostId, SimHandle};
 
 use super::requests::AtBroker;
+use super::tap::Tap;
 use super::{Recorder, Sampler};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 
@@ -36,6 +38,8 @@ pub(super) struct Witness {
     /// There if the scenario has faults by request.
     interceptor: Option<Rc<AtBroker>>,
     sampler: Option<Rc<Sampler>>,
+    /// There if the run keeps a journal.
+    tap: Option<RefCell<Tap>>,
     /// When the metrics of the broker and of the controller are read next.
     next_samples: [Cell<u64>; 2],
 }
@@ -61,12 +65,24 @@ impl Witness {
             halt,
             interceptor: None,
             sampler: None,
+            tap: None,
             next_samples: Default::default(),
         }
     }
 
-    pub(super) fn with(self, interceptor: Option<Rc<AtBroker>>, sampler: Rc<Sampler>) -> Witness {
-        Witness { interceptor, sampler: Some(sampler), ..self }
+    pub(super) fn with(
+        self,
+        interceptor: Option<Rc<AtBroker>>,
+        sampler: Rc<Sampler>,
+        tap: Option<Tap>,
+    ) -> Witness {
+        Witness { interceptor, sampler: Some(sampler), tap: tap.map(RefCell::new), ..self }
+    }
+
+    fn tap(&self, see: impl FnOnce(&mut Tap)) {
+        if let Some(tap) = &self.tap {
+            see(&mut tap.borrow_mut());
+        }
     }
 
     /// The sampler and the number of the sample, if one is due.
@@ -117,6 +133,18 @@ impl Observer<Broker> for Witness {
         self.hear(event);
     }
 
+    fn sees_steps(&self) -> bool {
+        self.tap.is_some()
+    }
+
+    fn takes(&self, input: &Input, broker: &Broker) {
+        self.tap(|tap| tap.broker_takes(input, broker));
+    }
+
+    fn performs(&self, effect: &Effect, broker: &Broker) {
+        self.tap(|tap| tap.broker_performs(effect, broker));
+    }
+
     fn interceptor(&self) -> Option<Rc<dyn Interceptor>> {
         self.interceptor.clone().map(|interceptor| interceptor as Rc<dyn Interceptor>)
     }
@@ -137,6 +165,7 @@ impl Observer<Broker> for Witness {
                 self.recorder.take_start(self.handle.now(), &log, self.node, replica.log().start_offset());
             }
         }
+        self.tap(|tap| tap.broker_stepped(broker));
         if self.serves.get() || !broker.serves() {
             return;
         }
@@ -160,7 +189,20 @@ impl Observer<Controller> for Witness {
         self.hear(event);
     }
 
+    fn sees_steps(&self) -> bool {
+        self.tap.is_some()
+    }
+
+    fn takes(&self, input: &Input, _controller: &Controller) {
+        self.tap(|tap| tap.controller_takes(input));
+    }
+
+    fn performs(&self, effect: &Effect, controller: &Controller) {
+        self.tap(|tap| tap.controller_performs(effect, controller));
+    }
+
     fn stepped(&self, _now: Now, controller: &Controller) {
+        self.tap(|tap| tap.controller_stepped(controller));
         if let Some((sampler, index)) = self.sample_due(&self.next_samples[1]) {
             sampler.take_controller(self.node, index, controller.metrics());
             sampler.publish(|| Snapshot::Controller { node: self.node, metrics: controller.metrics() });

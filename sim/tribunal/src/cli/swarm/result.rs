@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fs, io};
 
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
-use tribunal_results::swarm::{Finding, Small, Swarm};
+use tribunal_results::artifact::RunArtifact;
+use tribunal_results::swarm::{Outage, Small, Swarm};
 use tribunal_scenario::seeds::SeedSet;
 use tribunal_sim::campaign::shrink::{Kind, Shrinker};
 use tribunal_sim::campaign::swarm::Tally;
@@ -22,6 +23,8 @@ use crate::cli::{Streams, files, junit, shrink};
 
 /// Only so many groups are shrunk, the gravest first.
 const SHRUNK_MAX: usize = 20;
+/// The directory of the worst outage.
+const OUTAGE: &str = "outage";
 const SCENARIO: &str = "scenario.toml";
 /// The width of the names in the text.
 const LABEL: usize = 10;
@@ -49,11 +52,18 @@ pub(super) fn conclude(
         fs::create_dir_all(folder).map_err(|error| files::named(folder, &error))?;
         remove_earlier_findings(folder);
         let wanted = if output.shrinking.shrink_runs == 0 { 0 } else { SHRUNK_MAX };
-        for (index, (finding, kind)) in
-            swarm.findings.iter_mut().zip(tally.groups.keys()).take(wanted).enumerate()
+        let shrinking = Shrinking { drawn, output, stop, folder, terminal: streams.err_style.terminal };
+        for (number, (finding, kind)) in (1..=wanted).zip(swarm.findings.iter_mut().zip(tally.groups.keys()))
         {
-            let shrinking = Shrinking { drawn, output, stop, folder, terminal: streams.err_style.terminal };
-            finding.small = shrinking.shrink(index + 1, finding, kind)?;
+            let origin = format!("Found in world {}: {}.", finding.world, report::swarm::in_words(kind));
+            let render = |artifact: &RunArtifact| tribunal_reports::render_finding(artifact, number, finding);
+            finding.small = shrinking.shrink((finding.world, kind), directory_of(number), origin, &render)?;
+        }
+        if let Some(Outage { length_ns, world, small, .. }) = swarm.outage.as_mut().filter(|_| wanted > 0) {
+            let (kind, origin) =
+                (swarm::outage_of(*length_ns), format!("The worst outage, from world {world}."));
+            let render = |artifact: &RunArtifact| tribunal_reports::render_outage(artifact, *world);
+            *small = shrinking.shrink((*world, &kind), OUTAGE.to_owned(), origin, &render)?;
         }
     }
     let exit =
@@ -84,7 +94,9 @@ fn directory_of(number: usize) -> String {
 
 /// The findings of an earlier swarm in this folder would pass for those of this one. Other files stay.
 fn remove_earlier_findings(folder: &Path) {
-    for directory in (1..=SHRUNK_MAX).map(|number| folder.join(directory_of(number))) {
+    for directory in
+        (1..=SHRUNK_MAX).map(directory_of).chain([OUTAGE.to_owned()]).map(|name| folder.join(name))
+    {
         for name in [SCENARIO, files::REPORT, "run.json", "junit.xml"] {
             // What cannot be removed is not there, or cannot be written either.
             let _ = fs::remove_file(directory.join(name));
@@ -102,13 +114,18 @@ struct Shrinking<'a> {
 }
 
 impl Shrinking<'_> {
-    /// Writes the small scenario of a finding, and the report of one run of it.
-    fn shrink(&self, number: usize, finding: &Finding, kind: &Kind) -> io::Result<Option<Small>> {
-        let world = finding.world;
+    /// Writes the small scenario of what a world has shown into a directory, with the report of one run of it.
+    fn shrink(
+        &self,
+        (world, kind): (u64, &Kind),
+        directory: String,
+        origin: String,
+        render: &dyn Fn(&RunArtifact) -> String,
+    ) -> io::Result<Option<Small>> {
         if self.stop.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let task = format!("shrinking finding {number}");
+        let task = format!("shrinking {}", directory.replace('-', " "));
         if !self.terminal {
             progress::log(&format!("swarm: {task}"));
         }
@@ -123,8 +140,7 @@ impl Shrinking<'_> {
         let shrunk = swarm::shrink(&shrinker, &self.drawn.fixed, world, kind);
         shown.finish();
         let Some(shrunk) = shrunk.filter(|_| !self.stop.load(Ordering::Relaxed)) else { return Ok(None) };
-        let (_, text) =
-            shrink::described(format!("Found in world {world}: {}.", report::swarm::in_words(kind)), &shrunk);
+        let (_, text) = shrink::described(origin, &shrunk);
         let Ok((scenario, warnings)) = tribunal_scenario::parse(SCENARIO, &shrunk.lesson) else {
             return Ok(None);
         };
@@ -133,14 +149,14 @@ impl Shrinking<'_> {
         let campaign = campaign::run(&scenario, &options, &runner, &|_| {}, self.stop);
         let artifact = report::artifact(&scenario, &warnings, &campaign, crate::version::VERSION);
         let exit = verdict::exit(&scenario, &campaign, &artifact.expectations);
-        let directory = self.folder.join(directory_of(number));
+        let folder = self.folder.join(&directory);
         files::write(
-            &directory,
-            (&artifact, &tribunal_reports::render_finding(&artifact, number, finding)),
+            &folder,
+            (&artifact, &render(&artifact)),
             &junit::document(junit::suites(&artifact, exit, Some(files::REPORT))),
         )?;
-        files::put(&directory.join(SCENARIO), &text)?;
-        Ok(Some(Small { directory: directory_of(number), size: shrunk.after.to_string(), scenario: text }))
+        files::put(&folder.join(SCENARIO), &text)?;
+        Ok(Some(Small { directory, size: shrunk.after.to_string(), scenario: text }))
     }
 }
 
@@ -162,17 +178,23 @@ fn verdict_text(swarm: &Swarm, style: Style) -> String {
     text + &row("hash", &swarm.hash, style)
 }
 
-/// How to see a finding again.
-fn again(swarm: &Swarm, finding: &Finding, folder: Option<&Path>) -> String {
-    match finding.small.as_ref().zip(folder) {
+/// The rows about the world that is the example, with the command that shows it again.
+fn example_rows(
+    swarm: &Swarm,
+    (world, example, small): (u64, &str, Option<&Small>),
+    folder: Option<&Path>,
+    style: Style,
+) -> String {
+    let mut text = row("example", &format!("world {world}: {example}"), style);
+    text.extend(small.map(|small| row("shrunk to", &small.size, style)));
+    let again = match small.zip(folder) {
         Some((small, folder)) => {
             let file: PathBuf = folder.join(&small.directory).join(SCENARIO);
             format!("tribunal replay {}", exhibit::quoted(&file.to_string_lossy()))
         }
-        None => {
-            format!("{} && tribunal replay world-{}.toml", swarm.print_command(finding.world), finding.world)
-        }
-    }
+        None => format!("{} && tribunal replay world-{world}.toml", swarm.print_command(world)),
+    };
+    text + &format!("{:LABEL$}{again}\n", "next")
 }
 
 fn conclusion_text(swarm: &Swarm, folder: Option<&Path>, exit: Exit, style: Style) -> String {
@@ -184,9 +206,12 @@ fn conclusion_text(swarm: &Swarm, folder: Option<&Path>, exit: Exit, style: Styl
         if !finding.also.is_empty() {
             text += &row("also", &format!("in some of these: {}", finding.also.join("; ")), style);
         }
-        text += &row("example", &format!("world {}: {}", finding.world, finding.example), style);
-        text.extend(finding.small.iter().map(|small| row("shrunk to", &small.size, style)));
-        text += &format!("{:LABEL$}{}\n", "next", again(swarm, finding, folder));
+        text +=
+            &example_rows(swarm, (finding.world, &finding.example, finding.small.as_ref()), folder, style);
+    }
+    if let Some(outage) = &swarm.outage {
+        text += &format!("\n{}\n", style.bold("Worst outage"));
+        text += &example_rows(swarm, (outage.world, &outage.example, outage.small.as_ref()), folder, style);
     }
     text += "\n";
     text.extend(

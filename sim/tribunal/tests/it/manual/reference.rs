@@ -8,6 +8,7 @@ use tribunal_scenario::profile::PROFILES;
 use tribunal_scenario::schema::{IfAbsent, Key, Type};
 use tribunal_scenario::version::DIFFERENCES;
 use tribunal_scenario::{Guarantee, codes, expr, tables};
+use tribunal_sim::judge::invariant::{self, Invariant};
 
 use super::{read, root};
 
@@ -36,6 +37,16 @@ fn guarantees() {
         introduction,
         &Guarantee::ALL.iter().map(entry).collect::<String>(),
     );
+}
+
+#[test]
+fn invariants() {
+    let section = |(title, some): (&str, &[Invariant])| {
+        let rows = some.iter().map(|one| [code(one.name), one.rule.to_owned(), one.source.to_owned()]);
+        format!("\n## {title}\n\n{}", table(["Invariant", "Rule", "Source"], rows))
+    };
+    let introduction = "The rules that the measure `broken-invariants` checks. [Search with random scenarios](../swarm.md#invariants) says when they apply.";
+    expect_page("invariants.md", "Invariants", introduction, &invariant::ALL.map(section).concat());
 }
 
 #[test]
