@@ -423,11 +423,7 @@ impl Simulation {
 
     /// The files in one directory of a host's disk with their lengths, sorted.
     pub fn files_in(&self, host: HostId, directory: &str) -> Vec<(FileName, u64)> {
-        let files = self.runtime.hosts.borrow()[host.index()].disk.borrow().list(directory);
-        files
-            .into_iter()
-            .map(|(name, length)| (FileName { directory: directory.into(), name: name.into() }, length))
-            .collect()
+        self.handle().files_in(host, directory)
     }
 
     /// Whether two different hosts have a file with the same bytes. It is not read whole: it may not fit into memory.
@@ -535,6 +531,16 @@ impl SimHandle {
         ending: &str,
     ) -> Option<(FileName, u64)> {
         self.runtime.hosts.borrow()[host.index()].disk.borrow().durable_end(directory, ending)
+    }
+
+    /// The files in one directory of a host's disk with their lengths, sorted.
+    #[must_use]
+    pub fn files_in(&self, host: HostId, directory: &str) -> Vec<(FileName, u64)> {
+        let files = self.runtime.hosts.borrow()[host.index()].disk.borrow().list(directory);
+        files
+            .into_iter()
+            .map(|(name, length)| (FileName { directory: directory.into(), name: name.into() }, length))
+            .collect()
     }
 
     /// Up to `length` bytes of a file from `position`. To read them is no event.

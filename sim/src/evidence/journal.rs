@@ -61,8 +61,8 @@ pub enum Action {
     Altered(Arc<Plan>),
     /// The node commits the records before `end`. On each disk, those before the given offset would survive a power loss.
     Commits { end: Offset, durable: Vec<(NodeId, Offset)> },
-    /// A follower sends its first fetch in a leader epoch, which names this epoch as that of its last record.
-    BeginsToFetch { last_epoch: LeaderEpoch },
+    /// A follower's fetches name this epoch as that of its last record from now on, or in a new leader epoch.
+    Fetches { last_epoch: LeaderEpoch },
     /// The controller has accepted an AlterPartition request, and responds with this partition epoch.
     AcceptsIsr { asked: Box<PartitionAlteration>, partition_epoch: PartitionEpoch },
     /// A reassignment that added these replicas is complete.
@@ -71,6 +71,10 @@ pub enum Action {
     Serves { end: Offset },
     /// A coordinator responds with success to a request for which it appended the record at this offset.
     Confirms { api: ApiKey, offset: Offset },
+    /// A coordinator gives this member of a classic group its assignment.
+    Assigns { member: String },
+    /// Earlier compactions have left these markers and batches of transactions before `end`, each by its base offset.
+    Keeps { end: Offset, batches: Vec<Offset> },
     /// A producer without a `transactional.id` gets this id.
     GivesProducerId(ProducerId),
     /// A voter grants its vote. Its disk has this election state, and a log that is durable up to `end`.
@@ -131,6 +135,8 @@ pub struct Batch {
     pub marker: Option<EndMarker>,
     /// In `__transaction_state`, what it stores.
     pub transaction: Option<Box<Transaction>>,
+    /// In `__consumer_offsets`, the ids of the members that it stores.
+    pub members: Vec<String>,
 }
 
 /// A broker responded to a client with an error.

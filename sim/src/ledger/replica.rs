@@ -230,6 +230,11 @@ impl Replica {
         !self.flaws.is_empty() || self.gaps.iter().any(|gap| gap.taking.is_some()) || self.lacks_start()
     }
 
+    /// Whether compaction had removed the record at an offset before this replica could copy it.
+    pub(crate) fn has_missed(&self, offset: Offset) -> bool {
+        self.holes.range(offset.next()..).next().is_some_and(|(_, begins)| *begins <= offset)
+    }
+
     pub(super) fn lacks_start(&self) -> bool {
         self.lost_start.is_some()
     }

@@ -6,6 +6,7 @@ use crate::action::{self, ISOLATIONS, Kind, action, stop};
 use crate::class::{Accepted, Class, Durability};
 use crate::draw::{Draw, millis, range};
 use crate::scene::Scene;
+use crate::timing::Timing;
 
 /// The faults of rare hardware that need no `for`, and those that do.
 const RARE_AT_ONCE: [&str; 1] = ["disk-corrupt"];
@@ -45,6 +46,21 @@ pub(crate) fn of_cluster(draw: &mut Draw, scene: &mut Scene<'_>) {
     if draw.percent(40) {
         of_controllers(draw, scene);
     }
+    if draw.percent(30) {
+        of_connections(draw, scene);
+    }
+}
+
+/// Requests between nodes that arrive just after their sender has given them up, and has sent them again.
+fn of_connections(draw: &mut Draw, scene: &mut Scene<'_>) {
+    let Timing { request, unit, .. } = scene.timing;
+    let lasts = range(request, request * draw.one(&[1, 2]) + 2 * unit);
+    let mut actions = Vec::new();
+    for others in draw.some(70, &["all-brokers", "all-controllers"]) {
+        let link = format!("link({}, {others})", action::one_broker(draw, scene));
+        actions.push(stop("stall-connections", &link, &lasts));
+    }
+    repeat(scene, "connections", draw.one(&[4, 8]), actions);
 }
 
 fn of_controllers(draw: &mut Draw, scene: &mut Scene<'_>) {

@@ -31,8 +31,7 @@ pub(crate) fn draw(root: &Draw, scene: &mut Scene<'_>) {
     }
     let has_transactions = transactional || own.is_some_and(|config| config.contains_key("transactional.id"));
     // Without a consumer, the checkers cannot tell what compaction or retention has removed.
-    if draw.percent(50) || scene.is_compacted || scene.is_weakened(Weakness::Retention) || scene.own.is_some()
-    {
+    if draw.percent(50) || scene.is_compacted || scene.has_retention || scene.own.is_some() {
         let mut config = consumer_settings(draw, scene.timing);
         if has_transactions {
             config.extend(table! { "isolation.level" => "read_committed" });
@@ -52,7 +51,7 @@ fn topic(draw: &mut Draw, scene: &mut Scene<'_>) {
     let mut config = match scene.class {
         Class::Weakened(Weakness::OneInSync) => table! { "min.insync.replicas" => 1 },
         Class::Weakened(Weakness::UncleanElection) => table! { "unclean.leader.election.enable" => true },
-        Class::Weakened(Weakness::Retention) => {
+        _ if scene.has_retention => {
             table! { "segment.ms" => 2 * unit, "retention.ms" => 8 * unit }
         }
         _ if scene.is_compacted => {

@@ -61,7 +61,7 @@ fn settings(draw: &mut Draw, scene: &mut Scene<'_>) -> Table {
     if scene.durability == Durability::Flushed {
         config.extend(table! { "log.flush.interval.messages" => 1 });
     }
-    if scene.is_compacted || scene.is_weakened(Weakness::Retention) {
+    if scene.is_compacted || scene.has_retention {
         let interval = scene.timing.unit;
         config.extend(table! {
             "log.initial.task.delay.ms" => 100,

@@ -132,6 +132,16 @@ fn mirror(draw: &mut Draw, scene: &mut Scene<'_>) {
         "producer.enable.idempotence" => true,
     };
     config.extend(timeouts_of("producer", scene).into_iter().chain(timeouts_of("consumer", scene)));
+    if scene.has_retention {
+        config.extend(table! { "on.source.loss" => "continue" });
+        // After a failover, retention may have deleted the group's position, or what it had not read.
+        let reset = [
+            Accepted::Setting("auto.offset.reset"),
+            Accepted::Settings("sync.group.offsets."),
+            Accepted::Settings("emit.checkpoints."),
+        ];
+        scene.unpromised.extend(reset.map(|cause| ("failover-skips-nothing", cause)));
+    }
     scene.add("mirror", "copy", table! { "from" => "east", "to" => "west", "config" => config });
     faults(draw, scene, "mirror", &stops_of("mirror copy", scene));
     let lasts = range(scene.timing.unit, 3 * scene.timing.request);

@@ -54,6 +54,8 @@ pub(crate) struct Scene<'o> {
     pub(crate) partitions: u32,
     pub(crate) replicas: u32,
     pub(crate) is_compacted: bool,
+    /// Whether the topic keeps its records only for seconds.
+    pub(crate) has_retention: bool,
     pub(crate) program: Option<Program>,
     pub(crate) cast: Participants,
     pub(crate) accepted: Vec<Accepted>,
@@ -72,8 +74,8 @@ impl<'o> Scene<'o> {
             shaped.map_or(if brokers == 5 && draw.percent(40) { 5 } else { 3 }, |own| own.replicas);
         let controllers = draw.weighted(&[(7, 3), (2, 1), (1, 5)]);
         let programs = [
-            (18, None),
-            (3, Some(Program::Stream)),
+            (17, None),
+            (4, Some(Program::Stream)),
             (2, Some(Program::Connector)),
             (2, Some(Program::Mirror)),
         ];
@@ -81,6 +83,9 @@ impl<'o> Scene<'o> {
             .weighted(&programs)
             .filter(|_| timing.is_short && matches!(class, Class::Safe | Class::Calm));
         let partitions = draw.weighted(&[(4, 1), (3, 2), (1, 3), (2, 4)]);
+        // A mirror has to notice what its source deletes.
+        let has_retention = class == Class::Weakened(Weakness::Retention)
+            || class == Class::Safe && program == Some(Program::Mirror) && root.part("retention").percent(25);
         Scene {
             class,
             own,
@@ -97,10 +102,12 @@ impl<'o> Scene<'o> {
             partitions: own.and_then(|own| own.partitions).unwrap_or(partitions),
             replicas,
             is_compacted: program.is_none() && class == Class::Safe && draw.percent(25),
+            has_retention,
             program,
             cast: Participants::default(),
             accepted: match class {
                 Class::Weakened(weakness) => weakness.settings().to_vec(),
+                _ if has_retention => Weakness::Retention.settings().to_vec(),
                 _ => Vec::new(),
             },
             unpromised: NEVER_PROMISED.to_vec(),

@@ -1,11 +1,15 @@
 //! What a leader may append, and what retention and compaction may remove.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::event::Event;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::sequence_after;
 
+use super::producers::batches_at;
 use super::{Invariant, Moment};
 use crate::evidence::journal::{Action, Batch, ProducerState};
+use crate::ledger::Place;
 
 pub(super) const ALL: &[Invariant] = &[
     Invariant {
@@ -13,6 +17,12 @@ pub(super) const ALL: &[Invariant] = &[
         rule: "Retention and compaction stay below the high watermark.",
         source: "KAFKA-5634, KAFKA-13194",
         check: only_committed_records_are_removed,
+    },
+    Invariant {
+        name: "marker-outlives-records",
+        rule: "Compaction keeps a transaction's marker for as long as it keeps any of its records.",
+        source: "KIP-98",
+        check: marker_outlives_records,
     },
     Invariant {
         name: "sequence-continues",
@@ -39,6 +49,28 @@ fn only_committed_records_are_removed(moment: &Moment<'_>) -> Option<String> {
         format!(
             "{what} the records of {name} before {end}, although only those before {readable} were committed"
         )
+    })
+}
+
+fn marker_outlives_records(moment: &Moment<'_>) -> Option<String> {
+    let (Action::Keeps { end, batches }, memory) = (&moment.step.action, moment.memory) else { return None };
+    let (name, _) = moment.log.filter(|_| !memory.excused.transactions)?;
+    let replica = moment.replica()?;
+    let records = replica.records.within(*batches.first()?..*end);
+    // The first batch that is left of each producer's transaction.
+    let mut open = BTreeMap::new();
+    batches_at(&records, memory.journal.batches.get(name)).find_map(|(Place { offset, .. }, batch)| {
+        let is_kept = batches.binary_search(&offset).is_ok();
+        if batch.marker.is_none() && is_kept {
+            open.entry(batch.writer.producer).or_insert(offset);
+        }
+        let first = batch
+            .marker
+            .and_then(|_| open.remove(&batch.writer.producer))
+            .filter(|_| !is_kept && !replica.has_missed(offset))?;
+        Some(format!(
+            "had removed the marker at {offset} of {name}, and kept a record of its transaction at {first}"
+        ))
     })
 }
 

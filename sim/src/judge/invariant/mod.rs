@@ -6,6 +6,7 @@
 
 mod clients;
 mod controller;
+mod coordinators;
 mod excused;
 mod log;
 mod moment;
@@ -15,7 +16,6 @@ mod rebuilt;
 mod replication;
 #[cfg(test)]
 mod tests;
-mod transactions;
 
 use moment::{Memory, Moment};
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,7 @@ pub const ALL: [(&str, &[Invariant]); 7] = [
     ("The controller", controller::ALL),
     ("The metadata quorum", quorum::ALL),
     ("The log", log::ALL),
-    ("Coordinators", transactions::ALL),
+    ("Coordinators", coordinators::ALL),
     ("Clients", clients::ALL),
     ("Rebuilt state", rebuilt::ALL),
 ];

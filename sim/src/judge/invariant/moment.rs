@@ -8,7 +8,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_scenario::Plan;
 
 use super::excused::Excused;
-use super::{clients, controller, producers, quorum, transactions};
+use super::{clients, controller, coordinators, producers, quorum};
 use crate::evidence::journal::{Action, Batch, Journal, Step};
 use crate::evidence::view::{ClusterEvent, ClusterEventKind};
 use crate::ledger::{Listener, Log, Place, Replica};
@@ -30,7 +30,7 @@ pub(super) struct Memory<'r> {
     pub(super) leaders: producers::OfLeaders<'r>,
     pub(super) brokers: controller::Brokers<'r>,
     pub(super) voters: quorum::Voters,
-    pub(super) coordinators: transactions::Coordinators<'r>,
+    pub(super) coordinators: coordinators::Coordinators<'r>,
     pub(super) consumers: clients::Consumers<'r>,
 }
 
@@ -61,7 +61,7 @@ impl<'r> Memory<'r> {
             leaders: producers::OfLeaders::default(),
             brokers: controller::Brokers::default(),
             voters: quorum::Voters::default(),
-            coordinators: transactions::Coordinators::default(),
+            coordinators: coordinators::Coordinators::default(),
             consumers: clients::Consumers::default(),
         }
     }
@@ -124,6 +124,7 @@ impl<'r> Memory<'r> {
             Event::Appended { partition, batch: BatchId { epoch, base, .. }, as_leader: true } => {
                 let batch = self.journal.batches.get(partition).and_then(|all| all.get(&(*epoch, *base)));
                 self.leaders.append(partition, node, *base, batch);
+                batch.into_iter().for_each(|batch| self.coordinators.store_members(partition, *base, batch));
                 if let Some(batch) = coordinator(partition).and(batch) {
                     self.coordinators.append(partition, Place { epoch: *epoch, offset: *base }, batch);
                 }

@@ -1,6 +1,5 @@
 //! What a leader may commit, and what a follower may keep or remove.
 
-use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::NodeId;
 use tribunal_engine::message::Acks;
@@ -43,8 +42,8 @@ pub(super) const ALL: &[Invariant] = &[
     },
     Invariant {
         name: "follower-checks-for-divergence",
-        rule: "A follower's first fetch in a leader epoch names the epoch of its last record.",
-        source: "KIP-320, KIP-595",
+        rule: "A follower's fetch names the epoch of its last record, so that the leader can compare their logs.",
+        source: "KIP-595",
         check: follower_checks_for_divergence,
     },
     Invariant {
@@ -149,10 +148,14 @@ fn follower_joins_when_caught_up(moment: &Moment<'_>) -> Option<String> {
 }
 
 fn follower_checks_for_divergence(moment: &Moment<'_>) -> Option<String> {
-    let Action::BeginsToFetch { last_epoch } = moment.step.action else { return None };
-    let ((name, _), replica) = (moment.log?, moment.replica()?);
-    (replica.start < replica.end && last_epoch == LeaderEpoch::NONE)
-        .then(|| format!("fetched {name} in a new leader epoch without the epoch of its last record"))
+    let Action::Fetches { last_epoch } = moment.step.action else { return None };
+    let ((name, _), replica) = (moment.log?, moment.replica().filter(|it| it.start < it.end)?);
+    let own = replica.records.epoch_at(replica.end.plus(-1))?;
+    (last_epoch < own).then(|| {
+        format!(
+            "fetched {name} with the last epoch {last_epoch}, although its last record was of epoch {own}"
+        )
+    })
 }
 
 fn logs_match(moment: &Moment<'_>) -> Option<String> {

@@ -124,7 +124,7 @@ const CHANGES: &[(&str, Change)] = &[
     ("follower-joins-when-caught-up", followers_copy_nothing),
     (
         "follower-checks-for-divergence",
-        change!(Action::BeginsToFetch { last_epoch } => *last_epoch = LeaderEpoch::NONE),
+        change!(Action::Fetches { last_epoch } => *last_epoch = LeaderEpoch::NONE),
     ),
     (
         "logs-match",
@@ -172,6 +172,17 @@ const CHANGES: &[(&str, Change)] = &[
     ("only-committed-records-are-removed", |journal| {
         add(journal, is_copy, |_| Event::LogStart { partition: orders(), log_start: Offset(10_000) });
     }),
+    ("marker-outlives-records", |journal| {
+        let all = journal.batches[&orders()].iter();
+        let batches = all
+            .filter(|(_, it)| it.writer.is_transactional && it.marker.is_none())
+            .map(|((_, base), _)| *base);
+        let last =
+            journal.steps.iter().rfind(|step| step.log == Some(orders()) && is_copy(step)).expect("a copy");
+        let action = Action::Keeps { end: Offset(30), batches: batches.take(3).collect() };
+        journal.steps.push(Step { action, ..last.clone() });
+    }),
+    ("member-is-stored", |journal| batches(journal).for_each(|batch| batch.members.clear())),
     ("sequence-continues", |journal| batches(journal).for_each(|batch| batch.last_sequence += 1)),
     ("epochs-never-go-back", |journal| {
         batches(journal).rev().find_map(|batch| batch.marker.as_mut()).expect("a marker").coordinator_epoch =

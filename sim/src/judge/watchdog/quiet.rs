@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
 use tribunal_scenario::plan::Reached;
@@ -43,7 +44,20 @@ pub(super) fn permitted_harm(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
     let is_tight = plan.tight_limits().iter().any(|limit| limit.reached == Reached::Always);
     let from_the_start = (is_tight || run.abandoned.is_some()).then_some(Instant::START);
     let began = lasting.map(|entry| entry.at).chain(first_faulty_disk(plan, &run.faults));
-    began.chain(from_the_start).chain(first_overtaken(plan, &run.history)).min()
+    began
+        .chain(from_the_start)
+        .chain(first_expired_id(plan, run))
+        .chain(first_overtaken(plan, &run.history))
+        .min()
+}
+
+/// When a producer first found that its `transactional.id` had expired. That ends it, as in Kafka.
+fn first_expired_id(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
+    let earliest = plan.cluster.config.transaction.id_expiration.saturating_sub(plan.tolerance.clock);
+    let mut refusals = run.view.journal.refusals.iter();
+    let first = refusals
+        .find(|it| it.error == ErrorCode::InvalidProducerIdMapping && earliest < it.at.since(Instant::START));
+    first.map(|it| it.at)
 }
 
 /// When an idempotent producer first had a later record acknowledged while it waited for one that never was. Kafka's retries that one

@@ -1,12 +1,15 @@
 //! What a broker receives, sends and writes.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use bytes::Bytes;
 use tribunal_engine::broker::Broker;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::Event;
+use tribunal_engine::group::{self, ConsumerRecord};
 use tribunal_engine::id::{ConnectionId, CorrelationId, PartitionIndex, TopicId, TopicName, TopicPartition};
+use tribunal_engine::log::directory_of;
 use tribunal_engine::machine::{Effect, Lane, RequestContext};
 use tribunal_engine::message::{FetchRequest, FetchResponse, OffsetOutcome, Request, Response};
 use tribunal_engine::offset::Offset;
@@ -22,6 +25,8 @@ use crate::evidence::journal::{Action, Batch, ConsumerRequest};
 enum Asked {
     Records,
     ProducerId,
+    /// The assignment of this member.
+    Assignment(String),
     /// The record that a coordinator has appended for it.
     Write(TopicPartition, Offset),
 }
@@ -31,8 +36,8 @@ pub(super) struct Messages {
     open: Open<Asked>,
     /// The request of this step, if a coordinator has yet to write for it, and the topic that it would write to.
     writing: Option<((ConnectionId, CorrelationId), &'static str)>,
-    /// The leader epoch of the last fetch of each partition that it follows.
-    fetched_in: BTreeMap<(TopicId, PartitionIndex), LeaderEpoch>,
+    /// The two epochs in the last fetch of each partition that it follows.
+    fetched_in: BTreeMap<(TopicId, PartitionIndex), [LeaderEpoch; 2]>,
 }
 
 impl Messages {
@@ -47,6 +52,7 @@ impl Messages {
             Request::InitProducerId(_) | Request::AddOffsetsToTxn(_) | Request::EndTxn(_) => {
                 writes(TopicName::TRANSACTION_STATE);
             }
+            Request::SyncGroup(sync) => self.open.add(context, Asked::Assignment(sync.member_id.clone())),
             Request::OffsetCommit(_) | Request::TxnOffsetCommit(_) => writes(TopicName::CONSUMER_OFFSETS),
             _ => {}
         }
@@ -75,6 +81,7 @@ impl Messages {
                     self.open.0.insert(request, Asked::Write(partition.clone(), batch.base));
                 }
             }
+            Effect::Note(Event::Compacted { partition, from, to, .. }) => compact(pen, partition, *from..*to),
             Effect::Note(Event::HighWatermark { partition, high_watermark }) => {
                 commit(pen, partition, *high_watermark, broker);
             }
@@ -89,6 +96,9 @@ impl Messages {
             (Some(Asked::Records), Response::Fetch(fetched)) => serve(pen, fetched, broker),
             (Some(Asked::ProducerId), Response::InitProducerId(given)) if !given.error.is_error() => {
                 pen.write(None, Action::GivesProducerId(given.producer_id));
+            }
+            (Some(Asked::Assignment(member)), Response::SyncGroup(given)) if !given.error.is_error() => {
+                pen.write(None, Action::Assigns { member });
             }
             (Some(Asked::Write(log, offset)), response) => {
                 let is_success = match response {
@@ -110,10 +120,10 @@ impl Messages {
     fn fetch(&mut self, pen: &Pen, fetch: &FetchRequest, broker: &Broker) {
         for topic in &fetch.topics {
             for part in &topic.partitions {
-                let epoch = part.current_leader_epoch;
-                if self.fetched_in.insert((topic.id, part.partition), epoch) != Some(epoch) {
+                let epochs = [part.current_leader_epoch, part.last_fetched_epoch];
+                if self.fetched_in.insert((topic.id, part.partition), epochs) != Some(epochs) {
                     let log = named(broker.image(), topic.id, part.partition);
-                    pen.write(log, Action::BeginsToFetch { last_epoch: part.last_fetched_epoch });
+                    pen.write(log, Action::Fetches { last_epoch: part.last_fetched_epoch });
                 }
             }
         }
@@ -173,10 +183,19 @@ fn commit(pen: &Pen, log: &TopicPartition, end: Offset, broker: &Broker) {
     }
 }
 
+/// The new segment has not replaced the old ones yet, so they show what earlier compactions did.
+fn compact(pen: &Pen, log: &TopicPartition, offsets: Range<Offset>) {
+    let left = pen.site.disks.borrow().batches(pen.node, &directory_of(log), offsets.clone());
+    let kept = left.iter().filter(|batch| batch.is_transactional() && batch.record_count() > 0);
+    let batches = kept.map(RecordBatch::base_offset).collect();
+    pen.write(Some(log.clone()), Action::Keeps { end: offsets.end, batches });
+}
+
 /// A leader writes a batch before any follower can, and before compaction changes it.
 fn append(pen: &Pen, file: &FileName, parts: &[Bytes]) {
     let Some(log) = log_in(&file.directory) else { return };
-    let has_transactions = log.topic.as_str() == TopicName::TRANSACTION_STATE;
+    let [has_transactions, has_groups] =
+        [TopicName::TRANSACTION_STATE, TopicName::CONSUMER_OFFSETS].map(|topic| log.topic.as_str() == topic);
     pen.site.recorder.write(|journal| {
         let known = journal.batches.entry(log).or_default();
         for batch in batches(parts.concat().into()).map_while(Result::ok) {
@@ -185,13 +204,32 @@ fn append(pen: &Pen, file: &FileName, parts: &[Bytes]) {
                 writer: BatchWriter::from(&batch),
                 last_sequence: batch.last_sequence(),
                 marker: EndMarker::of(&batch),
-                transaction: has_transactions.then(|| stored_in(&batch)).flatten().map(Box::new),
+                transaction: has_transactions.then(|| transaction_in(&batch)).flatten().map(Box::new),
+                members: if has_groups && !batch.is_transactional() {
+                    members_in(&batch)
+                } else {
+                    Vec::new()
+                },
             });
         }
     });
 }
 
-fn stored_in(batch: &RecordBatch) -> Option<transaction::Transaction> {
+fn transaction_in(batch: &RecordBatch) -> Option<transaction::Transaction> {
     let record = batch.records().ok()?.next()?.ok()?;
     transaction::Record::decode(record.key?, record.value).ok()??.value
+}
+
+fn members_in(batch: &RecordBatch) -> Vec<String> {
+    let records = batch.records().into_iter().flatten().map_while(Result::ok);
+    let stored =
+        records.filter_map(|record| group::Record::decode(&record.key?, record.value.as_ref()).ok()?);
+    let members = stored.flat_map(|record| match record {
+        group::Record::Group { value: Some(group), .. } => {
+            group.members.into_iter().map(|it| it.member_id).collect()
+        }
+        group::Record::Consumer { record: ConsumerRecord::Member(id, Some(_)), .. } => vec![id],
+        _ => Vec::new(),
+    });
+    members.collect()
 }

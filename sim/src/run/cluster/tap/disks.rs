@@ -1,17 +1,23 @@
 //! What the simulated disks have made durable, whatever their nodes believe.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::quorum::{ElectionState, QUORUM_STATE};
-use tribunal_engine::record::{BatchHead, batch_heads};
+use tribunal_engine::record::{BatchHead, RecordBatch, batch_heads, batches};
 use tribunal_engine::storage::FileName;
 use tribunal_runtime::{HostId, SimHandle};
 
 const SEGMENT: &str = ".log";
 const SNAPSHOT: &str = ".checkpoint";
+
+/// `None` for a file that is no segment.
+fn base_of(file: &FileName) -> Option<Offset> {
+    file.name.strip_suffix(SEGMENT)?.parse().ok().map(Offset)
+}
 
 pub(super) struct Disks {
     handle: SimHandle,
@@ -48,10 +54,19 @@ impl Disks {
         let known = self.found.get(&key).filter(|(known, ..)| *known == file);
         let last = known.and_then(|(_, start, head)| last_from(*start, Some(*head)));
         let Some((position, head)) = last.or_else(|| last_from(0, None)) else {
-            return file.name.strip_suffix(SEGMENT)?.parse().ok().map(Offset);
+            return base_of(&file);
         };
         self.found.insert(key, (file, position, head));
         Some(head.next)
+    }
+
+    /// The batches of the segments that begin at these offsets.
+    pub(super) fn batches(&self, node: NodeId, directory: &str, bases: Range<Offset>) -> Vec<RecordBatch> {
+        let Some(host) = self.hosts.get(&node).copied() else { return Vec::new() };
+        let mut segments = self.handle.files_in(host, directory);
+        segments.retain(|(file, _)| base_of(file).is_some_and(|base| bases.contains(&base)));
+        let contents = segments.iter().map(|(file, length)| self.handle.file_part(host, file, 0, *length));
+        contents.flat_map(|bytes| batches(bytes).map_while(Result::ok)).collect()
     }
 
     /// The end of the metadata that a voter would find after a power loss, in its log or in its latest snapshot.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::{ProducerId, TopicPartition};
+use tribunal_engine::offset::Offset;
 use tribunal_engine::transaction::{EPOCH_EACH, Transaction};
 
 use super::{Invariant, Moment};
@@ -15,6 +16,12 @@ pub(super) const ALL: &[Invariant] = &[
         rule: "A coordinator confirms an offset commit or a step of a transaction only when its record is committed.",
         source: "KIP-98, KIP-848",
         check: coordinator_confirms_committed_state,
+    },
+    Invariant {
+        name: "member-is-stored",
+        rule: "A member of a classic group gets its assignment only when a committed record has its member id.",
+        source: "KIP-345",
+        check: member_is_stored,
     },
     Invariant {
         name: "producer-id-is-unique",
@@ -41,6 +48,8 @@ pub(super) struct Coordinators<'r> {
     /// The last state of each producer in the logs of the latest coordinators, and where it is.
     written: BTreeMap<ProducerId, (&'r Transaction, &'r TopicPartition, Place)>,
     given: BTreeSet<ProducerId>,
+    /// The lowest offset at which each member of a group was stored.
+    members: BTreeMap<&'r str, (&'r TopicPartition, Offset)>,
 }
 
 impl<'r> Coordinators<'r> {
@@ -48,6 +57,16 @@ impl<'r> Coordinators<'r> {
     pub(super) fn append(&mut self, log: &'r TopicPartition, place: Place, batch: &'r Batch) {
         if let Some(state) = batch.transaction.as_deref() {
             self.written.insert(state.producer, (state, log, place));
+        }
+    }
+
+    /// Any leader has appended this batch. One that was deposed may yet be elected again.
+    pub(super) fn store_members(&mut self, log: &'r TopicPartition, offset: Offset, batch: &'r Batch) {
+        for member in &batch.members {
+            self.members
+                .entry(member)
+                .and_modify(|(_, first)| *first = offset.min(*first))
+                .or_insert((log, offset));
         }
     }
 
@@ -63,6 +82,14 @@ fn coordinator_confirms_committed_state(moment: &Moment<'_>) -> Option<String> {
     let (name, log) = moment.log?;
     (log.committed().min(log.shared_end(moment.step.node)) <= offset)
         .then(|| format!("confirmed {api:?} before its record at {offset} of {name} was committed"))
+}
+
+fn member_is_stored(moment: &Moment<'_>) -> Option<String> {
+    let (Action::Assigns { member }, memory) = (&moment.step.action, moment.memory) else { return None };
+    let is_stored = memory.coordinators.members.get(member.as_str()).is_some_and(|(log, offset)| {
+        memory.excused.has_lost(log) || memory.ledger.log(log).is_some_and(|log| *offset < log.committed())
+    });
+    (!is_stored).then(|| format!("gave member {member} its assignment before a committed record had its id"))
 }
 
 fn producer_id_is_unique(moment: &Moment<'_>) -> Option<String> {
