@@ -118,14 +118,10 @@ impl Outage {
     pub fn in_words(&self) -> String {
         let [own, overall] =
             [self.length_ns, self.overall_ns].map(|nanos| format::time(Duration::from_nanos(nanos)));
-        let more = (own != overall).then(|| {
-            format!(
-                ", and for up to {overall} with slow machines or too few of them (world {})",
-                self.overall_world
-            )
-        });
+        let more = (own != overall)
+            .then(|| format!(", and for up to {overall} otherwise (world {})", self.overall_world));
         format!(
-            "Writes stopped for up to {own} while enough brokers and controllers could reach each other{}.",
+            "Writes stopped for up to {own} while enough brokers, controllers and producers could reach each other{}.",
             more.unwrap_or_default()
         )
     }

@@ -248,7 +248,9 @@ pub(crate) fn judge<'r>(
     if asked.contains(&&Quantity::BrokenInvariants) {
         measured.breaches = Some(invariant::breaches(plan, run));
     }
-    if asked.contains(&&Quantity::WriteStall) {
+    if asked.contains(&&Quantity::WriteStall)
+        && run.each_site().any(|site| site.history.load_sends().next().is_some())
+    {
         measured.write_stall = Some(watchdog::write_stall(plan, run, &measured).unwrap_or_default());
     }
     let summary = summarise(scenario, plan, run, &measured, &judgements);

@@ -48,8 +48,7 @@ pub fn basis(scenario: &Scenario, plan: &Plan) -> String {
 }
 
 /// What somebody who tests their own settings could misread.
-const OUTAGES: &str =
-    "An outage that your timeouts allow is not a finding, and neither is a send that fails in it.";
+const OUTAGES: &str = "An outage that Kafka would have with these settings is not a finding, and neither is a send that fails in it.";
 
 fn outage(tally: &Tally) -> Option<Outage> {
     let ((stall, Reverse(world)), (overall, Reverse(overall_world))) = (tally.stall.clone()?, tally.outage);

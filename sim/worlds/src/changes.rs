@@ -50,7 +50,7 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>) {
     }
     if scene.class == Class::Safe && scene.durability != Durability::FewLosses && draw.percent(15) {
         stay_down(scene);
-    } else if matches!(scene.class, Class::Safe | Class::Own) && scene.program.is_none() && draw.percent(30) {
+    } else if scene.program.is_none() && draw.percent(share_that_stays_apart(scene.class)) {
         stay_apart(draw, scene);
     }
 }
@@ -105,6 +105,15 @@ fn stay_down(scene: &mut Scene<'_>) {
     );
     if !scene.is_combined && scene.controllers > 1 && !scene.loses_a_voter {
         scene.fault("controller-stays-down", at, table! { "action" => "crash", "target" => "controller" });
+    }
+}
+
+/// With the user's settings, these faults give the outages that depend on the timeouts.
+fn share_that_stays_apart(class: Class) -> u32 {
+    match class {
+        Class::Safe => 30,
+        Class::Own => 60,
+        _ => 0,
     }
 }
 

@@ -257,7 +257,12 @@ fn group(draw: &mut Draw, scene: &mut Scene<'_>, has_transactions: bool) {
     let work = draw.one(&["0s", "1ms..10ms"]);
     let mut table = table! { "topics" => vec![TOPIC], "members" => draw.between(1, 4), "work" => work, "commit" => commit };
     if commit == "transaction" {
-        let to = table! { "topic" => "invoices", "config" => producer_settings(draw, scene, true) };
+        let producer = producer_settings(draw, scene, true);
+        // Without batches, a slow network carries few records within `delivery.timeout.ms`.
+        if producer.contains_key("batch.size") {
+            config.extend(table! { "max.poll.records" => 5 });
+        }
+        let to = table! { "topic" => "invoices", "config" => producer };
         table.extend(table! { "to" => to });
         scene.add("topic", "invoices", table! { "partitions" => 1 });
         scene.cast.coordinators.push("transaction-coordinator(billing)".to_owned());

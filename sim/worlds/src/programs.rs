@@ -3,7 +3,7 @@
 use toml::Table;
 
 use crate::action::stop;
-use crate::class::{Accepted, Class};
+use crate::class::{Accepted, Class, Durability};
 use crate::clients::{CLASSIC_APIS, OFFSET_APIS, TRANSACTION_APIS, membership, timeouts};
 use crate::draw::{Draw, millis, range};
 use crate::scene::{Program, Scene, TOPIC};
@@ -151,7 +151,8 @@ fn mirror(draw: &mut Draw, scene: &mut Scene<'_>) {
     ];
     faults(draw, scene, "wan", &wan);
     faults(draw, scene, "west", &[stop("restart", "any(west:all-brokers)", &lasts)]);
-    if scene.class != Class::Calm && draw.percent(40) {
+    // With few losses, no other broker may stop uncleanly.
+    if scene.class != Class::Calm && scene.durability != Durability::FewLosses && draw.percent(50) {
         disaster(draw, scene);
     }
 }

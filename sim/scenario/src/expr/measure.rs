@@ -522,7 +522,7 @@ pub(super) const TABLE: &[Row] = &[
         Nothing,
         Duration,
         false,
-        "longest time that a partition acknowledged no write while enough brokers and controllers could reach each other"
+        "longest time that a partition acknowledged no write while its leader, or a replica that may replace it, could reach a majority of the controllers, enough followers and a producer. `unavailable(partition)` counts every outage"
     ),
     sampled!(RecordSendRate, "metric: records per second in produce requests, including retries"),
     sampled!(RecordErrorRate, "metric: records per second that failed and were not retried"),

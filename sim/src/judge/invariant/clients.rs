@@ -74,7 +74,8 @@ fn consumer_validates_position(moment: &Moment<'_>) -> Option<String> {
 fn commit_waits_for_writes(moment: &Moment<'_>) -> Option<String> {
     let (state, memory) = (moment.appended()?.1.transaction.as_deref()?, moment.memory);
     moment.led().filter(|_| state.state == State::PrepareCommit && state.version >= EPOCH_EACH)?;
-    state.partitions.iter().filter(|name| !memory.excused.has_lost(name)).find_map(|name| {
+    // Offsets have no sequence numbers, so a request that was given up can write them again at any time.
+    state.partitions.iter().filter(|name| !name.topic.is_internal() && !memory.excused.has_lost(name)).find_map(|name| {
         let log = memory.ledger.log(name)?;
         let (leader, _) = log.replicas().find(|(node, _)| log.is_led_by(*node))?;
         let written = memory.leaders.get(name, leader)?.states.get(&state.producer)?;

@@ -37,7 +37,7 @@ pub(super) const ALL: &[Invariant] = &[
     },
     Invariant {
         name: "marker-follows-decision",
-        rule: "A marker ends a transaction only as its coordinator has decided, and only when that decision is committed.",
+        rule: "A marker ends a transaction only when its coordinator's decision is committed, and with `transaction.version=2` only as decided.",
         source: "KIP-98, KIP-890",
         check: marker_follows_decision,
     },
@@ -130,6 +130,10 @@ fn marker_follows_decision(moment: &Moment<'_>) -> Option<String> {
     // A new coordinator sends the markers of what it has loaded at once, as in Kafka.
     let home = moment.memory.ledger.log(home)?;
     let why = if !state.state.is_ending() || state.state.outcome() != Some(marker.commit) {
+        // Without an epoch for each transaction, nothing tells a late copy of the last marker from the next one.
+        if state.version < EPOCH_EACH {
+            return None;
+        }
         format!("its coordinator had the state {}", state.state.name())
     } else if place.epoch == home.epoch() && home.committed() <= place.offset {
         "the coordinator's decision was not committed".to_owned()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_results::format;
 use tribunal_scenario::Plan;
 
 use crate::evidence::fault::first_faulty_disk;
@@ -39,6 +40,24 @@ impl<'r> Excused<'r> {
             logs,
             transactions,
         }
+    }
+
+    /// Why some steps are not checked, if that is so.
+    pub(super) fn reason(&self) -> Option<String> {
+        let at = |at: &Instant| format::moment(at.as_nanos());
+        let of_all = self.all.iter().map(|since| {
+            format!(
+                "invariants were not checked from {} on, after a faulty disk or a loss of metadata",
+                at(since)
+            )
+        });
+        let of_logs = self.logs.iter().map(|(log, since)| {
+            format!(
+                "invariants of {log} were not checked from {} on, after it had lost committed records",
+                at(since)
+            )
+        });
+        of_all.chain(of_logs).next()
     }
 
     /// Whether a log loses committed records at any time.

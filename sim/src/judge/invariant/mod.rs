@@ -78,3 +78,8 @@ pub(crate) fn breaches(plan: &Plan, run: &RunOutcome) -> Vec<Breach> {
     found.sort_by_key(|(at, _)| *at);
     found.into_iter().map(|(_, breach)| breach).collect()
 }
+
+/// Why a part of a run is not checked, if one is not.
+pub(crate) fn unchecked(plan: &Plan, run: &RunOutcome) -> Option<String> {
+    excused::Excused::of(plan, run).reason()
+}

@@ -30,7 +30,7 @@ pub(super) const ALL: &[Invariant] = &[
     },
     Invariant {
         name: "consumers-read-committed-records",
-        rule: "A broker sends consumers no record that is not committed.",
+        rule: "A broker sends consumers only records below the high watermark.",
         source: "`ConsistentRead` in the TLA+ specification of KIP-966; KIP-392",
         check: consumers_read_committed_records,
     },

@@ -26,6 +26,7 @@ use crate::checker::group::groups;
 use crate::checker::group::groups_progress::ends_in_a_slow_poll;
 use crate::evidence::fault::{FaultRecord, FaultTarget, Sides};
 use crate::evidence::history::{ProducerInfo, Send, UNDELIVERED};
+use crate::judge::invariant;
 
 /// Whether a condition holds; `None` if nothing of the kind happened.
 ///
@@ -186,6 +187,10 @@ impl Doubts<'_> {
                 why: format!("connector {name} had not caught up when the run ended, or its topics no longer had every record"),
             }),
             (_, Quantity::Unavailable(partition)) => self.of_outage(partition),
+            (_, Quantity::WriteStall) => self.facts.measured.partitions.keys().find_map(|it| self.of_outage(it)),
+            (_, Quantity::BrokenInvariants) => {
+                Some(Doubt { at_most: ANY_NUMBER, why: invariant::unchecked(self.plan, self.facts.run)? })
+            }
             (_, Quantity::Rto(fault)) => self.of_recovery(fault),
             (_, Quantity::Lost | Quantity::LostBy(_)) => self.of_loss(ANY_NUMBER),
             (_, Quantity::LostWindow) => self.of_loss(WITHOUT_END),

@@ -70,6 +70,13 @@ pub(super) fn needless_rebalance(site: &Watched<'_>) -> Option<String> {
     plan.clients().filter(|client| client.has_members()).find_map(|client| {
         let (name, (config, _)) = (client.name(), client.consumer()?);
         let member = config.membership.as_ref()?;
+        // A member that takes too long for a poll leaves its group.
+        let group =
+            plan.consumers.iter().find(|table| table.name == name).and_then(|table| table.group.as_ref());
+        let records = u32::try_from(config.max_poll_records).unwrap_or(u32::MAX);
+        if group.is_some_and(|group| group.work.max().saturating_mul(records) >= member.max_poll_interval) {
+            return None;
+        }
         let session = match member.group_protocol {
             GroupProtocol::Classic => member.session_timeout,
             GroupProtocol::Consumer => broker.consumer_session_timeout,

@@ -41,7 +41,8 @@ pub(super) fn permitted_harm(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
         !matches!(entry.harm, Harm::Dropped(_))
             && entry.permit.as_ref().is_some_and(|permit| permit.why != Why::Passes)
     });
-    let is_tight = plan.tight_limits().iter().any(|limit| limit.reached == Reached::Always);
+    let is_tight = plan.tight_limits().iter().any(|limit| limit.reached == Reached::Always)
+        || plan.producers.iter().any(|table| table.exceeded_quota().is_some());
     let from_the_start = (is_tight || run.abandoned.is_some()).then_some(Instant::START);
     let began = lasting.map(|entry| entry.at).chain(first_faulty_disk(plan, &run.faults));
     began
@@ -62,7 +63,7 @@ fn first_expired_id(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
 
 /// When an idempotent producer first had a later record acknowledged while it waited for one that never was. Kafka's retries that one
 /// until `delivery.timeout.ms`, and others wait behind it (KAFKA-15591, KAFKA-9199).
-fn first_overtaken(plan: &Plan, history: &History) -> Option<Instant> {
+pub(super) fn first_overtaken(plan: &Plan, history: &History) -> Option<Instant> {
     let of_producer = |sends: &Vec<Send>| {
         history.writer(plan, sends.first()?.record.producer).filter(|it| it.config.enable_idempotence)?;
         // By partition, when the last unacknowledged send ended so far.

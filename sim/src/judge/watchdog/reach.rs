@@ -1,32 +1,23 @@
 //! Who can reach whom while faults last, and whether Kafka then has to serve a partition.
 //!
-//! Only faults that stop machines or cut links have a known effect. Nothing is expected while any other one is active, and wherever
-//! the outcome depends on who wins an election.
+//! Only faults that stop machines or cut links have a known effect. While any other one is active, and wherever the outcome depends on
+//! who wins an election, service is neither due nor ruled out.
 
 use std::collections::BTreeSet;
+use std::slice::from_ref;
 
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::Client;
 
 use super::quiet::steady;
-use crate::evidence::fault::{FaultRecord, FaultTarget, Sides, listed};
+use crate::evidence::fault::{FaultRecord, FaultTarget, Sides};
 use crate::judge::measure::Span;
 use crate::judge::state::{Decided, State};
 use crate::run::RunOutcome;
-
-/// What clients can expect of a partition.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Service {
-    /// Too few machines can reach each other, or that is not known.
-    Impossible,
-    /// They are enough, but a client can reach a broker with stale metadata, and may never learn of the leader.
-    Possible,
-    /// It has to work once the timeouts have passed.
-    Due,
-}
 
 /// A time in which the same machines are stopped and the same links are cut, as far as some clients are concerned.
 pub(super) struct Reach<'r> {
@@ -38,6 +29,8 @@ pub(super) struct Reach<'r> {
     stopped: Vec<&'r FaultTarget>,
     /// A connection needs both directions, so a one-way cut counts as a whole one.
     cuts: Vec<&'r Sides>,
+    /// Whether that is all that the faults do, and every client runs.
+    is_known: bool,
 }
 
 impl<'r> Reach<'r> {
@@ -65,42 +58,34 @@ impl<'r> Reach<'r> {
             Some(sides) => !are_others(&sides.a) && !are_others(&sides.b),
             None => !are_others(&fault.targets),
         };
-        let known = |(span, faults): (Span, Vec<&'r FaultRecord>)| {
-            let (mut stopped, mut cuts) = (Vec::new(), Vec::new());
+        let reach = |(span, faults): (Span, Vec<&'r FaultRecord>)| {
+            let (mut stopped, mut cuts, mut is_known) = (Vec::new(), Vec::new(), true);
             for fault in &faults {
-                match fault.planned(plan).filter(|(_, it)| it.stagger.is_none())?.1.action {
-                    Action::Crash
-                    | Action::PowerLoss
-                    | Action::Pause
-                    | Action::Restart
-                    | Action::LoseFiles(_) => {
-                        stopped.extend(&fault.targets);
-                    }
-                    Action::Partition { .. } => cuts.push(sides(fault)?),
-                    _ => return None,
+                let injection = fault.planned(plan).filter(|(_, it)| it.stagger.is_none());
+                match (injection.map(|(_, it)| &it.action), sides(fault)) {
+                    (
+                        Some(
+                            Action::Crash
+                            | Action::PowerLoss
+                            | Action::Pause
+                            | Action::Restart
+                            | Action::LoseFiles(_),
+                        ),
+                        _,
+                    ) => stopped.extend(&fault.targets),
+                    (Some(Action::Partition { .. }), Some(sides)) => cuts.push(sides),
+                    _ => is_known = false,
                 }
             }
-            let has_clients = clients.iter().all(|client| !stopped.contains(&client));
-            has_clients.then(|| Reach { span, plan, run, clients: clients.clone(), faults, stopped, cuts })
+            is_known &= clients.iter().all(|client| !stopped.contains(&client));
+            Reach { span, plan, run, clients: clients.clone(), faults, stopped, cuts, is_known }
         };
-        steady(run, run.faults.iter().filter(matters), until).into_iter().filter_map(known).collect()
+        steady(run, run.faults.iter().filter(matters), until).into_iter().map(reach).collect()
     }
 
     /// Whether no fault is active.
     pub(super) fn is_whole(&self) -> bool {
         self.faults.is_empty()
-    }
-
-    /// The active faults, for the end of a sentence.
-    pub(super) fn in_words(&self) -> String {
-        let words = |fault: &&FaultRecord| {
-            let action = fault.planned(self.plan).map_or("", |(_, injection)| injection.action.name());
-            format!("{action} of {}", listed(&fault.targets))
-        };
-        match self.is_whole() {
-            true => "while no fault was active".to_owned(),
-            false => format!("during {}", self.faults.iter().map(words).collect::<Vec<_>>().join(" and ")),
-        }
     }
 
     fn is_cut(&self, one: &[FaultTarget], other: NodeId) -> bool {
@@ -117,9 +102,30 @@ impl<'r> Reach<'r> {
             && FaultTarget::roles(node).iter().all(|role| !self.stopped.contains(&role))
     }
 
+    /// The controllers that may be the active one.
+    fn quorum_leaders(&self, state: &State<'_>) -> Vec<NodeId> {
+        let cluster = &self.plan.cluster;
+        let running: Vec<NodeId> =
+            cluster.controller_ids().filter(|voter| self.runs(state, *voter)).collect();
+        let has_majority = |leader: &NodeId| {
+            2 * running.iter().filter(|voter| self.are_linked(*leader, **voter)).count()
+                > cluster.controllers.into()
+        };
+        let leaders: Vec<NodeId> = running.iter().copied().filter(has_majority).collect();
+        state.controller.filter(|active| leaders.contains(active)).map_or(leaders, |active| vec![active])
+    }
+
+    /// The running brokers that can reach any of these controllers.
+    fn brokers_of(&self, state: &State<'_>, leaders: &[NodeId]) -> BTreeSet<NodeId> {
+        let is_live = |broker: &NodeId| {
+            self.runs(state, *broker) && leaders.iter().any(|leader| self.are_linked(*broker, *leader))
+        };
+        self.plan.cluster.broker_ids().filter(is_live).collect()
+    }
+
     /// The brokers that can reach the active controller; `None` if there need not be one, or if it matters who is elected.
     fn live_brokers(&self, state: &State<'_>) -> Option<BTreeSet<NodeId>> {
-        let cluster = &self.plan.cluster;
+        let (cluster, leaders) = (&self.plan.cluster, self.quorum_leaders(state));
         // A voter with a new disk counts only when the others have taken it in.
         let has_lost_files = |voter: NodeId| {
             self.run.faults.iter().any(|fault| {
@@ -129,29 +135,29 @@ impl<'r> Reach<'r> {
                         .is_some_and(|(_, it)| matches!(it.action, Action::LoseFiles(_)))
             })
         };
-        let running: Vec<NodeId> =
-            cluster.controller_ids().filter(|voter| self.runs(state, *voter)).collect();
-        let has_majority = |leader: &NodeId| {
-            let linked =
-                running.iter().filter(|voter| self.are_linked(*leader, **voter) && !has_lost_files(**voter));
-            2 * linked.count() > cluster.controllers.into()
+        let is_firm = |leader: &NodeId| {
+            let counts =
+                |it: &NodeId| self.runs(state, *it) && self.are_linked(*leader, *it) && !has_lost_files(*it);
+            2 * cluster.controller_ids().filter(counts).count() > cluster.controllers.into()
+                && leaders.iter().all(|other| self.are_linked(*leader, *other))
         };
-        let mut leaders: Vec<NodeId> = running.iter().copied().filter(has_majority).collect();
-        if let Some(active) = state.controller.filter(|active| leaders.contains(active)) {
-            leaders = vec![active];
-        }
-        let reached = |node: NodeId| leaders.iter().filter(|leader| self.are_linked(node, **leader)).count();
-        let brokers = || cluster.broker_ids().filter(|broker| self.runs(state, *broker));
-        let is_certain = 2 * leaders.len() > cluster.controllers.into()
+        let live = self.brokers_of(state, &leaders);
+        let is_elected = 2 * leaders.len() > cluster.controllers.into()
             || leaders.len() == 1 && state.controller == leaders.first().copied();
-        let is_certain = is_certain
-            && leaders.iter().all(|leader| reached(*leader) == leaders.len())
-            && brokers().all(|broker| [0, leaders.len()].contains(&reached(broker)));
-        is_certain.then(|| brokers().filter(|broker| reached(*broker) > 0).collect())
+        let is_certain = self.is_known
+            && is_elected
+            && leaders.iter().all(is_firm)
+            && leaders.iter().all(|leader| self.brokers_of(state, &[*leader]) == live);
+        is_certain.then_some(live)
     }
 
-    /// Whether every replica that may lead a partition has enough followers, and can be reached by the clients.
-    fn has_replicas(&self, name: &TopicPartition, decided: &Decided<'_>, live: &BTreeSet<NodeId>) -> bool {
+    /// The replicas that may lead a partition, and whether each can reach enough followers for `acks=all`.
+    fn candidates(
+        &self,
+        name: &TopicPartition,
+        decided: &Decided<'_>,
+        live: &BTreeSet<NodeId>,
+    ) -> Vec<(NodeId, bool)> {
         let (plan, view) = (self.plan, self.run.view.partitions.get(name));
         let config = &plan.cluster.config.transaction;
         let (count, minimum) = match view.zip(plan.fewest_replicas(name)) {
@@ -171,20 +177,39 @@ impl<'r> Reach<'r> {
                 decided.isr.iter().chain(decided.eligible).copied().filter(|it| live.contains(it)).collect()
             }
         };
-        let works = |leader: &NodeId| {
+        let has_followers = |leader: NodeId| {
             let replicas = plan.cluster.broker_ids().filter(is_replica);
-            let missing = replicas.filter(|it| !live.contains(it) || !self.are_linked(*leader, *it)).count();
-            missing + minimum.min(count) <= count && !self.is_cut(&self.clients, *leader)
+            let missing = replicas.filter(|it| !live.contains(it) || !self.are_linked(leader, *it)).count();
+            missing + minimum.min(count) <= count
         };
-        !leaders.is_empty() && leaders.iter().all(works)
+        leaders.into_iter().map(|leader| (leader, has_followers(leader))).collect()
     }
 
-    /// What the writers of a partition can expect, by the state at a time.
-    pub(super) fn serves(&self, partition: &TopicPartition, at: Instant) -> Service {
+    /// Whether no timeout would let a write to a partition succeed, by the state at a time.
+    pub(super) fn rules_out(&self, partition: &TopicPartition, at: Instant) -> bool {
+        let (plan, state) = (self.plan, State::at(&self.run.view, at));
+        let Some(decided) = state.partitions.get(partition).filter(|_| !self.is_whole()) else {
+            return false;
+        };
+        let writers = || plan.writers().filter(|it| *it.topic == partition.topic);
+        let clients = plan.clients().filter(|client| writers().any(|it| it.name == client.name()));
+        let hosts: Vec<FaultTarget> = clients.flat_map(Client::hosts).map(FaultTarget::Client).collect();
+        let works = |(leader, has_followers): (NodeId, bool)| {
+            let reaches =
+                |host: &FaultTarget| !self.stopped.contains(&host) && !self.is_cut(from_ref(host), leader);
+            (has_followers || writers().any(|it| it.config.acks != Acks::All))
+                && (hosts.is_empty() || hosts.iter().any(reaches))
+        };
+        let live = self.brokers_of(&state, &self.quorum_leaders(&state));
+        !self.candidates(partition, decided, &live).into_iter().any(works)
+    }
+
+    /// Whether writes to a partition have to succeed once the timeouts have passed, by the state at a time.
+    pub(super) fn serves(&self, partition: &TopicPartition, at: Instant) -> bool {
         let (plan, mut state) = (self.plan, State::at(&self.run.view, at));
         let Some((live, decided)) = self.live_brokers(&state).zip(state.partitions.get(partition).copied())
         else {
-            return Service::Impossible;
+            return false;
         };
         let writers = || plan.producers.iter().filter(|it| it.topic == partition.topic);
         let is_plain = writers().any(|it| plan.first_transactional_id(&it.name).is_none());
@@ -197,16 +222,18 @@ impl<'r> Reach<'r> {
                 || !is_plain
                     && [partition.topic.as_str(), TopicName::TRANSACTION_STATE].contains(&name.topic.as_str())
         };
-        let mut needed = state.partitions.iter().filter(|(name, _)| is_needed(name));
-        if writers().next().is_none()
-            || plan.topics.iter().any(|topic| topic.is_throttled())
-            || !needed.all(|(name, decided)| self.has_replicas(name, decided, &live))
-            || !is_plain && !self.are_all_linked(&live)
-        {
-            return Service::Impossible;
-        }
+        let works = |(name, decided): (&&TopicPartition, &Decided<'_>)| {
+            let all = self.candidates(name, decided, &live);
+            !all.is_empty()
+                && all.iter().all(|(it, has_followers)| *has_followers && !self.is_cut(&self.clients, *it))
+        };
+        // A client that can reach a broker with stale metadata may never learn of the leader.
         let has_leader = decided.leader.is_some_and(|leader| live.contains(&leader));
-        if has_leader && self.may_mislead(&state, &live) { Service::Possible } else { Service::Due }
+        writers().next().is_some()
+            && !plan.topics.iter().any(|topic| topic.is_throttled())
+            && state.partitions.iter().filter(|(name, _)| is_needed(name)).all(works)
+            && (is_plain || self.are_all_linked(&live))
+            && !(has_leader && self.may_mislead(&state, &live))
     }
 
     fn are_all_linked(&self, brokers: &BTreeSet<NodeId>) -> bool {
@@ -217,9 +244,7 @@ impl<'r> Reach<'r> {
     fn may_mislead(&self, state: &State<'_>, live: &BTreeSet<NodeId>) -> bool {
         let mut stale =
             self.plan.cluster.broker_ids().filter(|it| self.runs(state, *it) && !live.contains(it));
-        stale.any(|broker| {
-            self.clients.iter().any(|client| !self.is_cut(std::slice::from_ref(client), broker))
-        })
+        stale.any(|broker| self.clients.iter().any(|client| !self.is_cut(from_ref(client), broker)))
     }
 
     /// Whether consumers have to get the records of every partition. They may read from any replica.
@@ -232,6 +257,6 @@ impl<'r> Reach<'r> {
         };
         plan.writers().all(|writer| plan.first_transactional_id(writer.name).is_none())
             && self.live_brokers(&state).is_some_and(is_open)
-            && state.partitions.keys().all(|partition| self.serves(partition, at) == Service::Due)
+            && state.partitions.keys().all(|partition| self.serves(partition, at))
     }
 }

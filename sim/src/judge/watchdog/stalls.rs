@@ -7,11 +7,12 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_results::format;
 
-use super::quiet::{Quiet, recovery, recovery_of_clients};
-use super::reach::{Reach, Service};
+use super::quiet::{Quiet, first_overtaken, recovery, recovery_of_clients};
+use super::reach::Reach;
 use super::{Stall, Watched};
+use crate::evidence::fault::{FaultRecord, listed};
 use crate::evidence::history::{Send, SendOutcome};
-use crate::judge::measure::{Availability, STOP_MIN, Span};
+use crate::judge::measure::{Availability, STOP_MIN, Span, active};
 use crate::judge::state::State;
 
 /// The parts of outages that lie in a time, and are longer than `patience`.
@@ -70,6 +71,7 @@ impl Watched<'_> {
 }
 
 const NO_FAULT: &str = "no fault prevented it";
+const OVERTAKEN: &str = " A later batch had overtaken one that the producer retried until `delivery.timeout.ms`, as in Kafka (KAFKA-15591).";
 const ENOUGH: &str = "enough brokers and controllers could reach each other";
 
 fn stalled(what: &str, part: Span, although: &str, patience: Duration) -> String {
@@ -88,7 +90,7 @@ pub(super) fn of_writes(site: &Watched<'_>) -> Option<String> {
         let what = format!("{partition} acknowledged no write");
         times.iter().find_map(|reach| {
             let part = overdue(availability, reach.span, patience).find(|part| {
-                (reach.is_whole() || reach.serves(partition, part.start.after(patience)) == Service::Due)
+                (reach.is_whole() || reach.serves(partition, part.start.after(patience)))
                     && site.is_missed(partition, *part, patience)
             })?;
             Some(stalled(&what, part, if reach.is_whole() { NO_FAULT } else { ENOUGH }, patience))
@@ -104,33 +106,72 @@ pub(super) fn of_writes(site: &Watched<'_>) -> Option<String> {
     })
 }
 
-/// The longest time in which a partition acknowledged no write, although enough brokers and controllers could reach each other.
+/// The faults that were active in a time, for the end of a sentence.
+fn during(site: &Watched<'_>, part: Span) -> String {
+    const NAMED_MAX: usize = 3;
+    let overlaps = |fault: &&FaultRecord| active(fault, site.run.end()).is_some_and(|it| it.overlaps(&part));
+    let words = |fault: &FaultRecord| {
+        let action = fault.planned(site.plan).map_or("", |(_, injection)| injection.action.name());
+        format!("{action} of {}", listed(&fault.targets))
+    };
+    let mut all: Vec<String> = site.run.faults.iter().filter(overlaps).map(words).collect();
+    all.dedup();
+    if all.len() > NAMED_MAX {
+        let more = format::plural((all.len() - NAMED_MAX) as u64, "more fault");
+        all.splice(NAMED_MAX.., [more]);
+    }
+    match all.is_empty() {
+        true => "while no fault was active".to_owned(),
+        false => format!("during {}", all.join(" and ")),
+    }
+}
+
+/// The longest time in which a partition acknowledged no write, and the faults did not rule one out.
 pub(super) fn longest_of_writes(site: &Watched<'_>) -> Option<Stall> {
     let times = Reach::of_writers(site.plan, site.run, None);
-    let mut parts = Vec::new();
+    let mut parts: Vec<(Span, &TopicPartition)> = Vec::new();
     for (partition, availability) in &site.measured.partitions {
         for reach in &times {
-            parts.extend(overdue(availability, reach.span, STOP_MIN).map(|part| (part, partition, reach)));
+            for part in overdue(availability, reach.span, Duration::ZERO) {
+                match parts.last_mut() {
+                    _ if reach.rules_out(partition, part.start.after(part.length() / 2)) => {}
+                    Some((last, of))
+                        if *of == partition
+                            && last.end == part.start
+                            && is_within_one(availability, *last, part) =>
+                    {
+                        last.end = part.end;
+                    }
+                    _ => parts.push((part, partition)),
+                }
+            }
         }
     }
-    parts.sort_by_key(|(part, ..)| Reverse(part.length()));
-    let (part, partition, reach) = parts.into_iter().find(|(part, partition, reach)| {
-        (reach.is_whole()
-            || reach.serves(partition, part.start.after(part.length() / 2)) != Service::Impossible)
-            && site.is_missed(partition, *part, part.length() / 2)
+    parts.sort_by_key(|(part, _)| Reverse(part.length()));
+    let (part, partition) = parts.into_iter().find(|(part, partition)| {
+        part.length() > STOP_MIN && site.is_missed(partition, *part, part.length() / 2)
     })?;
+    let is_known_bug = first_overtaken(site.plan, &site.run.history).is_some_and(|at| at < part.end);
     let text = format!(
-        "{partition} acknowledged no write for {} from {}, {}.",
+        "{partition} acknowledged no write for {} from {}, {}.{}",
         format::time(part.length()),
         format::moment(part.start.as_nanos()),
-        reach.in_words()
+        during(site, part),
+        if is_known_bug { OVERTAKEN } else { "" }
     );
     Some(Stall { length: part.length(), text })
 }
 
+/// Whether no write was acknowledged between two parts of outages.
+fn is_within_one(of: &Availability, first: Span, second: Span) -> bool {
+    of.outages.iter().any(|it| it.start <= first.start && second.end <= it.end)
+}
+
 pub(super) fn of_reads(site: &Watched<'_>) -> Option<String> {
-    // A consumer also waits for acknowledged records that were lost.
-    if site.plan.writers().any(|writer| writer.config.acks != Acks::All) {
+    // A consumer also waits for acknowledged records that were lost, and for its quota.
+    if site.plan.writers().any(|writer| writer.config.acks != Acks::All)
+        || site.plan.consumers.iter().any(|table| table.quota.is_some())
+    {
         return None;
     }
     let (patience, times) =

@@ -272,6 +272,15 @@ fn a_paused_leader_stalls_writes_until_it_is_replaced_and_readers_must_follow() 
 }
 
 #[test]
+fn a_stall_counts_during_a_fault_whose_effect_is_not_known() {
+    let case = Case::with(r#"action = "disk-stall", target = "disk(leader(orders/0))""#, "safe");
+    let measured = measure(&case.plan, &case.run);
+    let stall = write_stall(&case.plan, &case.run, &measured).expect("nothing is written");
+    assert_eq!(Some(stall.length), measured.longest_outage().map(|(_, it)| it.length()));
+    assert_eq!(case.reported_with(&measured), NOTHING);
+}
+
+#[test]
 fn a_leader_with_enough_replicas_in_sync_must_not_refuse_writes() {
     let fault = r#"action = "slow-link", target = "link(all-brokers, all-controllers)", latency = "150ms" }
 fault.cut = { at = "12s", for = "4s", action = "partition", side-a = "leader(orders/0)", side-b = "any-follower(orders/0)""#;

@@ -106,7 +106,7 @@ fn own_settings_are_in_every_world_and_their_secrets_in_no_output() {
     let own = "--producer producer.properties";
     let swarm = found(&folder, &format!("swarm --worlds 1..3 {own} --out out --shrink-runs 2 --json"));
     let findings = swarm["findings"].as_array().expect("a list");
-    assert!(swarm["notes"][0].as_str().is_some_and(|note| note.contains("Outages")), "{swarm}");
+    assert!(swarm["notes"][0].as_str().is_some_and(|note| note.contains("An outage")), "{swarm}");
     assert!(findings.iter().all(|it| it["verdict"] == "allowed"), "{swarm}");
     assert!(findings.iter().any(|it| it["name"] == "no-acked-record-lost by acks=0"), "{swarm}");
     let mut texts: Vec<String> =
@@ -121,12 +121,28 @@ fn own_settings_are_in_every_world_and_their_secrets_in_no_output() {
         "href=\"finding-1/report.html\"",
         "id=\"finding-1\"",
         "tribunal replay finding-1/scenario.toml",
-        "<code>tribunal trial</code>",
+        "tribunal replay outage/scenario.toml",
     ] {
         assert!(page.contains(part), "{part}");
     }
     assert!(report.contains("href=\"../report.html#finding-1\"") && report.contains("<title>○ ALLOWED"));
     assert_eq!(tribunal(&folder, "replay out/finding-1/scenario.toml").status.code(), Some(1));
+}
+
+#[test]
+fn the_worst_outage_of_own_settings_is_no_finding_and_shows_again_in_its_small_scenario() {
+    let folder = folder("swarm-outage");
+    fs::write(folder.join("producer.properties"), "linger.ms=7\n").expect("written");
+    let command = "swarm --worlds 1..2 --producer producer.properties --out out --shrink-runs 3 --json";
+    let swarm: Value = serde_json::from_str(&done(&folder, command)).expect("JSON");
+    let [length, overall] =
+        ["length_ns", "overall_ns"].map(|key| swarm["outage"][key].as_u64().expect("a time"));
+    assert!((5_000_000_000..=overall).contains(&length), "{swarm}");
+    assert!(read(&folder, "out/outage/report.html").contains("href=\"../report.html#outage\""));
+    let again = tribunal(&folder, "replay out/outage/scenario.toml");
+    let said = String::from_utf8_lossy(&again.stdout);
+    assert!(again.status.code() == Some(1) && said.contains("write-stall was"), "{said}");
+    assert!(done(&folder, "swarm --worlds 1 --no-report --json").find("\"outage\"").is_none());
 }
 
 #[test]
