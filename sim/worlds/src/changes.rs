@@ -91,6 +91,7 @@ fn of_settings(draw: &mut Draw, scene: &mut Scene<'_>, once: &Table) {
             "config" => table! { "group.protocol" => "consumer" },
         };
         scene.has_kip_848 = true;
+        scene.unpromised.push(("groups-progress", Accepted::Setting("group.consumer.migration.policy")));
         scene.fault("migrate", table! { "at" => range(1000, scene.timing.storm() / 2) }, migrate);
     }
 }

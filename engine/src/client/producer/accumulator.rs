@@ -59,8 +59,8 @@ pub(super) struct Accumulator {
     to_settle: BTreeSet<TopicPartition>,
     free: usize,
     queues: Queues,
-    /// First records of all batches without an outcome.
-    incomplete: SortedSet<u64>,
+    /// The [`Batch::id`] of all batches without an outcome.
+    incomplete: SortedSet<(u64, u64)>,
 }
 
 impl Accumulator {
@@ -135,9 +135,9 @@ impl Accumulator {
         queue.batches.back().into_iter().for_each(|full| batch.reserve_like(full));
         batch.push(record, timestamp, promise);
         let bytes = batch.size_bytes();
+        self.incomplete.insert(batch.id());
         queue.batches.push_back(batch);
         self.queues.changed(partition);
-        self.incomplete.insert(number);
         Ok(Appended { is_new: true, bytes })
     }
 
@@ -267,7 +267,7 @@ impl Accumulator {
         }
         // The last first: each comes before those that are there.
         for part in parts.into_iter().rev() {
-            self.incomplete.insert(part.first_record);
+            self.incomplete.insert(part.id());
             self.put_back(partition, part);
         }
     }
@@ -382,7 +382,7 @@ impl Accumulator {
     /// The records of `batch` know their outcome: its memory is free.
     pub(super) fn complete(&mut self, batch: &mut Batch) {
         self.free += std::mem::take(&mut batch.reserved);
-        self.incomplete.remove(&batch.first_record);
+        self.incomplete.remove(&batch.id());
     }
 
     /// Takes the queued batches that are older than `delivery.timeout.ms`, in the order of their partitions.
@@ -408,7 +408,7 @@ impl Accumulator {
 
     /// True if every record before `number` knows its outcome.
     pub(super) fn is_complete_before(&self, number: u64) -> bool {
-        self.incomplete.first().is_none_or(|first| *first >= number)
+        self.incomplete.first().is_none_or(|(first, _)| *first >= number)
     }
 }
 
@@ -532,6 +532,25 @@ mod tests {
             accumulator.acknowledged(&partition(), &batch);
         }
         assert_eq!(next, 5);
+    }
+
+    #[test]
+    fn a_flush_waits_for_other_partitions_after_a_batch_was_split() {
+        let mut accumulator = accumulator(&[]);
+        let other = TopicPartition { partition: PartitionIndex(1), ..partition() };
+        append(&mut accumulator, 0, 0);
+        assert!(accumulator.append(&other, &record(), 1, (at(0), Timestamp(0)), Promise::ignored()).is_ok());
+        append(&mut accumulator, 2, 0);
+        let whole = accumulator.take(&partition()).expect("a batch");
+        accumulator.landed(&partition(), &whole);
+        accumulator.put_back_parts(&partition(), 0, whole.split(1));
+        for _ in 0..2 {
+            let mut part = accumulator.take(&partition()).expect("a part");
+            accumulator.landed(&partition(), &part);
+            accumulator.acknowledged(&partition(), &part);
+            accumulator.complete(&mut part);
+        }
+        assert!(accumulator.is_complete_before(1) && !accumulator.is_complete_before(3));
     }
 
     #[test]

@@ -61,8 +61,11 @@ pub(super) struct Batch {
     /// How much it did, from when it is compressed until it is sent for the first time.
     shrunk: Option<Share>,
     promises: Vec<Promise>,
-    /// Number of its first record among all records of the producer.
+    /// Number of its first record among all records of the producer. For a part of a batch it is a lower limit, which is unique only
+    /// in its partition.
     pub(super) first_record: u64,
+    /// The `first_record` of the batch that it was before any split.
+    origin: u64,
     /// When its first record came: `linger.ms` and `delivery.timeout.ms` count from here.
     pub(super) created: Instant,
     /// Attempts that failed.
@@ -101,6 +104,7 @@ impl Batch {
             shrunk: None,
             promises: Vec::new(),
             first_record,
+            origin: first_record,
             created,
             failures: 0,
             not_before: created,
@@ -212,12 +216,17 @@ impl Batch {
                     |number: Number| Number { sequence: sequence_after(number.sequence, place), ..number };
                 part.number = self.number.map(number);
                 (part.failures, part.leader_epoch, part.is_split) = (self.failures, self.leader_epoch, true);
-                part.is_transactional = self.is_transactional;
+                (part.is_transactional, part.origin) = (self.is_transactional, self.origin);
                 parts.push(part);
             }
             parts.last_mut().expect("there is one").push(&content, record.timestamp, promise);
         }
         parts
+    }
+
+    /// Unique among the batches of a producer, and in the order of their first records.
+    pub(super) fn id(&self) -> (u64, u64) {
+        (self.first_record, self.origin)
     }
 
     /// True if an attempt may have written it.

@@ -1,6 +1,7 @@
 //! Which setting allows that a coordinator refuses a member for good.
 
 use tribunal_engine::config::GroupProtocol;
+use tribunal_engine::config::MigrationPolicy;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::event::Event;
 use tribunal_engine::time::Instant;
@@ -31,7 +32,7 @@ pub(super) fn allowed_by(run: &FinishedRun<'_>, table: &ConsumerPlan, error: Err
         ErrorCode::UnsupportedVersion if !run.plan.cluster.config.group.consumer_protocol => {
             Some(always(Cause::setting("group.coordinator.rebalance.protocols", "classic")))
         }
-        ErrorCode::GroupIdNotFound => refusal.group_was_deleted(),
+        ErrorCode::GroupIdNotFound => refusal.group_was_deleted().or_else(|| refusal.group_became_classic()),
         ErrorCode::FencedInstanceId => refusal.was_displaced(),
         ErrorCode::UnreleasedInstanceId => refusal.name_was_taken(),
         ErrorCode::GroupMaxSizeReached => refusal.group_was_full(member.group_protocol),
@@ -65,6 +66,22 @@ impl Refusal<'_, '_> {
             AllowedBy::new(
                 Cause::setting("offsets.retention.check.interval.ms", looks.as_millis()),
                 "A group without members or offsets is deleted. A member with group.protocol=consumer (KIP-848) that was removed from the group and comes back then stops with a fatal error (GROUP_ID_NOT_FOUND).",
+            )
+        })
+    }
+
+    /// A conversion takes effect when it is appended, and is reported only when it is committed. That can be after the refusal.
+    fn group_became_classic(&self) -> Option<AllowedBy> {
+        let is_downgrade = |it: &ClusterEvent| matches!(&it.what, ClusterEventKind::Event(Event::GroupConverted { group, classic: true, .. }) if *group == self.life.group);
+        let policy = match self.run.plan.cluster.config.group.consumer_migration_policy {
+            MigrationPolicy::Bidirectional => "bidirectional",
+            MigrationPolicy::Downgrade => "downgrade",
+            MigrationPolicy::Upgrade | MigrationPolicy::Disabled => return None,
+        };
+        self.run.view.cluster_events.iter().any(|it| self.life.began <= it.at && is_downgrade(it)).then(|| {
+            AllowedBy::new(
+                Cause::setting("group.consumer.migration.policy", policy),
+                "A group goes back to the classic protocol when its last member with group.protocol=consumer (KIP-848) is removed. If that member comes back, it stops with a fatal error (GROUP_ID_NOT_FOUND).",
             )
         })
     }
@@ -182,7 +199,7 @@ mod tests {
     use tribunal_engine::time::Duration;
     use tribunal_scenario::Guarantee;
 
-    use super::super::sample::GroupSample;
+    use super::super::sample::{GROUP, GroupSample};
     use super::*;
 
     /// The only member, `a`, starts at 1 s, works, and is refused at 4 s.
@@ -310,6 +327,18 @@ mod tests {
             })
         };
         assert_eq!([refused(false), refused(true)], ["group.instance.id=desk", "Broken"]);
+    }
+
+    #[test]
+    fn a_member_does_not_find_a_group_that_went_back_to_the_classic_protocol() {
+        let refused = |when, classic| {
+            verdict(ErrorCode::GroupIdNotFound, |sample| {
+                sample.event(when, Event::GroupConverted { group: GROUP.to_owned(), epoch: 2, classic });
+                sample.joined(3_100, "a", None);
+            })
+        };
+        assert_eq!(refused(3_000, true), "group.consumer.migration.policy=bidirectional");
+        assert_eq!([refused(3_000, false), refused(500, true)], ["Broken"; 2]);
     }
 
     #[test]

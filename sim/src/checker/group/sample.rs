@@ -16,7 +16,7 @@ use crate::evidence::history::{
 };
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, Leaderless};
 
-const GROUP: &str = "billing";
+pub(crate) const GROUP: &str = "billing";
 
 /// A run with one group.
 pub(crate) struct GroupSample {
@@ -221,7 +221,7 @@ impl GroupSample {
 
     // ---- what coordinators said ----
 
-    fn event(&mut self, when: u64, event: Event) {
+    pub(crate) fn event(&mut self, when: u64, event: Event) {
         self.happens(when, self.teller.0, ClusterEventKind::Event(event));
     }
 

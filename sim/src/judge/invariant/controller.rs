@@ -76,7 +76,7 @@ impl<'r> Brokers<'r> {
     fn take_event(&mut self, node: NodeId, event: &'r Event) {
         match event {
             Event::BrokerRegistered { broker, broker_epoch } => {
-                _ = self.epochs.insert(*broker, *broker_epoch)
+                _ = self.epochs.insert(*broker, *broker_epoch);
             }
             Event::IsrChanged { partition, partition_epoch, .. } => {
                 self.epochs_at.insert((partition, *partition_epoch), self.epochs.clone());

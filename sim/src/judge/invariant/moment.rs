@@ -76,7 +76,7 @@ impl<'r> Memory<'r> {
         let Step { at, node, .. } = *step;
         match (&step.action, &step.log) {
             (Action::Happened(what), _) => {
-                self.ledger.hear(&ClusterEvent { at, node: Some(node), what: what.clone() })
+                self.ledger.hear(&ClusterEvent { at, node: Some(node), what: what.clone() });
             }
             (Action::Damaged(all), _) => self.ledger.take_damage(all),
             (Action::Starts(start), Some(log)) => self.ledger.take_start(at, log, node, *start),

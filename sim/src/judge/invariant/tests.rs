@@ -227,7 +227,7 @@ const CHANGES: &[(&str, Change)] = &[
         states(journal).for_each(|state| state.aborted.push((ProducerId(0), Offset(10_000), Offset(10_001))));
     }),
     ("leader-epochs-are-rebuilt", |journal| {
-        states(journal).for_each(|state| _ = state.epochs.truncate_from(Offset(1)))
+        states(journal).for_each(|state| _ = state.epochs.truncate_from(Offset(1)));
     }),
 ];
 
@@ -247,7 +247,9 @@ fn a_correct_run_keeps_every_invariant_until_its_journal_is_changed() {
     for (invariant, change) in CHANGES {
         run.view.journal = journal.clone();
         change(&mut run.view.journal);
-        missed.extend(Some(invariant).filter(|_| !names(&plan, &run).contains(&invariant.to_string())));
+        if !names(&plan, &run).contains(&invariant.to_string()) {
+            missed.push(invariant);
+        }
     }
     assert!(missed.is_empty(), "{missed:?}");
 }

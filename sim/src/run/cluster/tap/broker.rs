@@ -66,7 +66,7 @@ impl Messages {
     pub(super) fn perform(&mut self, pen: &Pen, effect: &Effect, broker: &Broker) {
         match effect {
             Effect::Respond { context, response: Some(response) } => {
-                self.respond(pen, context, response, broker)
+                self.respond(pen, context, response, broker);
             }
             Effect::Call { lane: Lane::Replication, request: Request::Fetch(fetch), .. } => {
                 self.fetch(pen, fetch, broker);
