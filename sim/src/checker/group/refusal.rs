@@ -323,6 +323,7 @@ mod tests {
                     let next = sample.life("billing-0", "b");
                     sample.sample.history.members[next].began = Instant::START.after(Duration::from_secs(5));
                     sample.dies(next, 7_000);
+                    sample.sample.history.members[next].refused = Some(ErrorCode::UnreleasedInstanceId);
                 }
             })
         };

@@ -256,6 +256,9 @@ fn a_correct_run_keeps_every_invariant_until_its_journal_is_changed() {
 
 #[test]
 fn state_that_is_loaded_wrongly_breaks_its_invariant_and_no_guarantee() {
+    let violated =
+        |run: &RunOutcome| run.findings.iter().map(|it| !it.violations.is_empty()).collect::<Vec<_>>();
+    let without_bug = violated(&run_with("safe").1);
     for (invariant, bug, word) in BUGS {
         let (plan, run) = run_with(bug);
         let found = breaches(&plan, &run);
@@ -263,7 +266,7 @@ fn state_that_is_loaded_wrongly_breaks_its_invariant_and_no_guarantee() {
             matches!(&found[..], [one] if one.invariant == *invariant && one.text.contains(word)),
             "{bug}: {found:?}"
         );
-        assert!(run.findings.iter().all(|finding| finding.violations.is_empty()), "{bug}");
+        assert_eq!(violated(&run), without_bug, "{bug}");
     }
 }
 

@@ -1,6 +1,7 @@
 //! The watchdogs for what does not happen in time.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tribunal_engine::id::TopicPartition;
@@ -112,7 +113,7 @@ fn during(site: &Watched<'_>, part: Span) -> String {
     let overlaps = |fault: &&FaultRecord| active(fault, site.run.end()).is_some_and(|it| it.overlaps(&part));
     let words = |fault: &FaultRecord| {
         let action = fault.planned(site.plan).map_or("", |(_, injection)| injection.action.name());
-        format!("{action} of {}", listed(&fault.targets))
+        format!("{action} of {}", listed(BTreeSet::from_iter(&fault.targets)))
     };
     let mut all: Vec<String> = site.run.faults.iter().filter(overlaps).map(words).collect();
     all.dedup();

@@ -10,6 +10,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::record::batches;
 
 use super::*;
+use crate::evidence::fault::FaultTarget;
 use crate::evidence::history::{Send, SendFailure, SendOutcome};
 use crate::evidence::journal::Refusal;
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, Rebalance};
@@ -129,8 +130,10 @@ fn writes_that_fail_for_longer_than_all_timeouts_are_a_stall() {
     assert_eq!(case.reported(), NOTHING);
     case.fail_sends(28, 45);
     assert_eq!(case.reported(), ["write-stall"]);
-    // Time does not count while a fault is active.
+    // A consumer that is away is no reason, but time does not count while the producer is.
     case.run.faults[1].ended = Some(case.at(40));
+    assert_eq!(case.reported(), ["write-stall"]);
+    case.run.faults[1].targets = vec![FaultTarget::Client("shop-0".to_owned())];
     assert_eq!(case.reported(), NOTHING);
 }
 

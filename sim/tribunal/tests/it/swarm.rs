@@ -117,12 +117,9 @@ fn own_settings_are_in_every_world_and_their_secrets_in_no_output() {
     );
     assert!(!texts.iter().any(|text| text.contains("hunter2")));
     let (page, report) = (read(&folder, "out/report.html"), read(&folder, "out/finding-1/report.html"));
-    for part in [
-        "href=\"finding-1/report.html\"",
-        "id=\"finding-1\"",
-        "tribunal replay finding-1/scenario.toml",
-        "tribunal replay outage/scenario.toml",
-    ] {
+    for part in
+        ["href=\"finding-1/report.html\"", "id=\"finding-1\"", "tribunal replay finding-1/scenario.toml"]
+    {
         assert!(page.contains(part), "{part}");
     }
     assert!(report.contains("href=\"../report.html#finding-1\"") && report.contains("<title>○ ALLOWED"));
@@ -138,6 +135,7 @@ fn the_worst_outage_of_own_settings_is_no_finding_and_shows_again_in_its_small_s
     let [length, overall] =
         ["length_ns", "overall_ns"].map(|key| swarm["outage"][key].as_u64().expect("a time"));
     assert!((5_000_000_000..=overall).contains(&length), "{swarm}");
+    assert!(read(&folder, "out/report.html").contains("tribunal replay outage/scenario.toml"));
     assert!(read(&folder, "out/outage/report.html").contains("href=\"../report.html#outage\""));
     let again = tribunal(&folder, "replay out/outage/scenario.toml");
     let said = String::from_utf8_lossy(&again.stdout);

@@ -183,13 +183,19 @@ fn difference<T: PartialEq + Debug>(own: &T, live: &T) -> Option<String> {
     let (place, (one, other)) =
         own.lines().zip(live.lines()).enumerate().find(|(_, (one, other))| one != other)?;
     let depth = |line: &str| line.len() - line.trim_start().len();
-    let mut path: Vec<&str> = Vec::new();
+    let value = |line: &str| {
+        let open = if line.ends_with(['[', '{', '(']) { "..." } else { "" };
+        format!("{}{open}", line.trim().trim_end_matches(','))
+    };
+    let (mut path, mut before) = (Vec::new(), "");
     for line in own.lines().take(place) {
-        path.retain(|outer| depth(outer) < depth(line));
-        path.push(line);
+        path.retain(|(outer, _)| *outer < depth(line));
+        // The number of a key such as `PartitionIndex(0)` has a line of its own.
+        let name = line.split_once(": ").map(|(name, _)| if name.trim() == ")" { before } else { name });
+        path.push((depth(line), name));
+        before = line;
     }
-    path.retain(|outer| depth(outer) < depth(one).max(depth(other)));
-    let names: Vec<&str> = path.iter().filter_map(|line| Some(line.split_once(": ")?.0.trim())).collect();
-    let value = |line: &str| line.trim().trim_end_matches(',').to_owned();
+    path.retain(|(outer, _)| *outer < depth(one).max(depth(other)));
+    let names: Vec<String> = path.iter().filter_map(|(_, name)| name.map(value)).collect();
     Some(format!("{} has `{}` instead of `{}`", names.join("."), value(one), value(other)))
 }
