@@ -138,22 +138,22 @@ async fn placement<P: Platform>(
         survey.assumed.push("no reassignment in progress, which could not be checked".to_owned());
     }
     let moves = moves.into_iter().flat_map(|response| response.partitions);
-    let leaving: BTreeMap<TopicPartition, Vec<NodeId>> =
-        moves.map(|one| (one.partition, one.removing)).collect();
+    // The broker that has described the topics may not know of a reassignment yet.
+    let targets: BTreeMap<TopicPartition, Vec<NodeId>> = moves
+        .map(|one| {
+            (one.partition, one.replicas.into_iter().filter(|id| !one.removing.contains(id)).collect())
+        })
+        .collect();
     let moving: BTreeSet<&str> =
-        leaving.keys().map(|it| it.topic.as_str()).filter(|it| is_chosen(it)).collect();
+        targets.keys().map(|it| it.topic.as_str()).filter(|it| is_chosen(it)).collect();
     say(&mut survey.assumed, "that the reassignment of {} has ended", moving);
     let (mut topics, mut unread) = (Vec::new(), Vec::new());
     for (name, topic) in described.iter().filter_map(|topic| Some((topic.name.as_ref()?, topic))) {
         let mut partitions: Vec<_> = topic.partitions.iter().collect();
         partitions.sort_by_key(|one| one.partition);
         let replicas = partitions.into_iter().map(|one| {
-            let leaving = leaving.get(&TopicPartition { topic: name.clone(), partition: one.partition });
-            one.replicas
-                .iter()
-                .filter(|id| leaving.is_none_or(|it| !it.contains(id)))
-                .map(|id| id.0)
-                .collect()
+            let target = targets.get(&TopicPartition { topic: name.clone(), partition: one.partition });
+            target.unwrap_or(&one.replicas).iter().map(|id| id.0).collect()
         });
         if topic.partitions.is_empty() {
             unread.extend(is_chosen(name.as_str()).then_some(name));
