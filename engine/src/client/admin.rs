@@ -22,6 +22,7 @@ use super::offsets::{API_TIMEOUT, list_offsets};
 use super::outcome::{ClientError, Effect, Outcome, effect, given_up};
 use super::signal::Signal;
 use crate::driver::Platform;
+use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicId, TopicName, TopicPartition};
 use crate::message::{
@@ -165,6 +166,12 @@ impl<P: Platform> Admin<P> {
             controller: (response.controller != NodeId::NONE).then_some(response.controller),
             brokers: response.brokers,
         })
+    }
+
+    /// Makes [`Admin::list_offsets`] wait for a leader of this epoch or a later one. An earlier leader that is cut off from the
+    /// controller still answers, with offsets that are out of date.
+    pub fn require_leader_epoch(&self, partition: &TopicPartition, epoch: LeaderEpoch) {
+        self.cluster.learn_epoch(partition, epoch);
     }
 
     /// Finds offsets by end or time; the outcome of each by partition.

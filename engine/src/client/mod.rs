@@ -30,8 +30,8 @@ pub use bootstrap::Bootstrap;
 pub use cluster::{ClusterConfig, Leader};
 pub use connection::ConnectionError;
 pub use consumer::{
-    Callback, ConsumedRecord, Consumer, ConsumerEvent, GroupMetadata, Offsets, Position, RebalanceListener,
-    SubscribeError,
+    Callback, ConsumedRecord, Consumer, ConsumerEvent, GroupMetadata, OffsetMetadata, Offsets, Position,
+    RebalanceListener, SubscribeError,
 };
 pub use exactly_once::{ExactlyOnce, Round};
 #[cfg(feature = "serve")]

@@ -168,6 +168,12 @@ impl Metadata {
         (known.leader != NodeId::NONE).then_some(Leader { broker: known.leader, epoch: known.epoch })
     }
 
+    /// The latest leader epoch that was seen of a partition, also if it has no leader now.
+    pub(in crate::client) fn leader_epoch(&self, partition: &TopicPartition) -> LeaderEpoch {
+        let known = self.topics.get(&partition.topic).and_then(|it| it.partitions.get(&partition.partition));
+        known.map_or(LeaderEpoch::NONE, |known| known.epoch)
+    }
+
     /// How many partitions a topic has, if it is known and exists.
     pub(in crate::client) fn partition_count(&self, topic: &TopicName) -> Option<usize> {
         let topic = self.topics.get(topic)?;

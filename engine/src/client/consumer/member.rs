@@ -5,7 +5,9 @@ use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::Poll;
 
-use super::group::{Attention, Group, GroupMetadata, Offsets, RebalanceListener, SubscribeError};
+use super::group::{
+    Attention, Group, GroupMetadata, OffsetMetadata, Offsets, RebalanceListener, SubscribeError,
+};
 use super::{ConsumedRecord, Consumer, Position};
 use crate::client::offsets::API_TIMEOUT;
 use crate::client::outcome::{ClientError, Outcome};
@@ -64,14 +66,19 @@ impl<P: Platform> Consumer<P> {
     /// REBALANCE_IN_PROGRESS: the group rebalances. ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID: the partitions may be somebody
     /// else's by now. Both are [`Outcome::Failed`].
     pub async fn commit_sync(&self, offsets: Option<Offsets>) -> Outcome<()> {
+        let offsets = offsets.unwrap_or_else(|| self.shared.consumed());
+        self.commit_with_metadata(&offsets, &OffsetMetadata::new()).await
+    }
+
+    /// Like [`Consumer::commit_sync`], with text for some of the partitions.
+    pub async fn commit_with_metadata(&self, offsets: &Offsets, metadata: &OffsetMetadata) -> Outcome<()> {
         let Some(group) = &self.group else {
             return Outcome::Failed(ClientError::Broker(ErrorCode::InvalidGroupId));
         };
-        let offsets = offsets.unwrap_or_else(|| self.shared.consumed());
         if offsets.is_empty() {
             return Outcome::Ok(());
         }
-        group.commit(&offsets, API_TIMEOUT).await
+        group.commit(offsets, metadata, API_TIMEOUT).await
     }
 
     /// Commits `offsets`, or all positions, in the background and in one attempt; [`ConsumerEvent::Committed`] tells how
@@ -93,7 +100,15 @@ impl<P: Platform> Consumer<P> {
         let Some(group) = &self.group else {
             return Outcome::Failed(ClientError::Broker(ErrorCode::InvalidGroupId));
         };
-        group.committed(partitions, API_TIMEOUT).await.map(|found| found.into_iter().collect())
+        group.committed(partitions, API_TIMEOUT).await.map(|found| found.positions.into_iter().collect())
+    }
+
+    /// The text that the group has committed with the offsets of those partitions that have one. Tries for at most a minute.
+    pub async fn committed_metadata(&self, partitions: Vec<TopicPartition>) -> Outcome<OffsetMetadata> {
+        let Some(group) = &self.group else {
+            return Outcome::Failed(ClientError::Broker(ErrorCode::InvalidGroupId));
+        };
+        group.committed(partitions, API_TIMEOUT).await.map(|found| found.metadata)
     }
 
     /// Goes back, or forward, to what the group has committed of each assigned partition; where nothing is committed, to where

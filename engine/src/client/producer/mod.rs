@@ -54,6 +54,7 @@ use super::outcome::{ClientError, Outcome};
 use super::signal::Signal;
 use crate::config::{Partitioner, ProducerConfig};
 use crate::driver::{Clock as _, Platform, Spawner as _};
+use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::offset::Offset;
@@ -270,6 +271,12 @@ impl<P: Platform> Producer<P> {
     /// Requests the metadata of topics that records will be sent to. Otherwise each new topic costs a request of its own.
     pub fn expect_topics<'t>(&self, topics: impl IntoIterator<Item = &'t TopicName>) {
         topics.into_iter().for_each(|topic| self.shared.cluster.want(topic));
+    }
+
+    /// The latest leader epoch of a partition that the producer has seen, or [`LeaderEpoch::NONE`].
+    #[must_use]
+    pub fn leader_epoch(&self, partition: &TopicPartition) -> LeaderEpoch {
+        self.shared.cluster.metadata().leader_epoch(partition)
     }
 
     /// Sends a record to the partition that the default partitioner chooses for `partition_key`, whatever its own key and

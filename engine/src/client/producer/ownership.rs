@@ -17,17 +17,18 @@ use super::sequences::Identity;
 use super::transaction::BeginError;
 use crate::client::cluster::Cluster;
 use crate::client::connection::ConnectionError;
+use crate::client::consumer::to_commit;
 use crate::client::coordinator::Coordinator;
 use crate::client::outcome::{ClientError, Outcome};
 use crate::client::signal::{Lasting, within};
-use crate::client::{GroupMetadata, Offsets};
+use crate::client::{GroupMetadata, OffsetMetadata, Offsets};
 use crate::driver::{Clock as _, Platform};
 use crate::error::ErrorCode;
 use crate::id::{ProducerId, TopicPartition};
 use crate::message::{
     AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
-    ApiKey, EndTxnRequest, EndTxnResponse, InitProducerIdRequest, InitProducerIdResponse, OffsetToCommit,
-    PartitionsToAdd, Request, Response, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+    ApiKey, EndTxnRequest, EndTxnResponse, InitProducerIdRequest, InitProducerIdResponse, PartitionsToAdd,
+    Request, Response, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 use crate::time::Duration;
 use crate::variant::TransactionProtocol;
@@ -257,6 +258,7 @@ impl<P: Platform> Shared<P> {
         &self,
         ownership: &Ownership<P>,
         offsets: &Offsets,
+        metadata: &OffsetMetadata,
         member: &GroupMetadata,
     ) -> Result<(), ClientError> {
         let identity = {
@@ -285,12 +287,6 @@ impl<P: Platform> Shared<P> {
             let answered = self.ask(ownership, &ownership.coordinator, &request, error, limit).await;
             broker(answered?.error)?;
         }
-        let partitions = offsets.iter().map(|(partition, position)| OffsetToCommit {
-            partition: partition.clone(),
-            offset: position.offset,
-            leader_epoch: position.leader_epoch,
-            metadata: Some(String::new()),
-        });
         let request = TxnOffsetCommitRequest {
             transactional_id: ownership.id.clone(),
             group_id: member.group_id.clone(),
@@ -299,7 +295,7 @@ impl<P: Platform> Shared<P> {
             generation: member.generation,
             member_id: member.member_id.clone(),
             group_instance_id: member.group_instance_id.clone(),
-            partitions: partitions.collect(),
+            partitions: to_commit(offsets, metadata),
         };
         let error = |response: &TxnOffsetCommitResponse| {
             worst(response.partitions.iter().map(|outcome| outcome.error))

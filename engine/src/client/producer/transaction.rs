@@ -3,10 +3,11 @@
 use super::ownership::Standing;
 use super::{Headers, Producer, ProducerRecord, RecordMetadata};
 use crate::client::outcome::{ClientError, Outcome};
-use crate::client::{GroupMetadata, Offsets};
+use crate::client::{GroupMetadata, OffsetMetadata, Offsets};
 use crate::driver::Platform;
+use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
-use crate::id::{PartitionIndex, ProducerId};
+use crate::id::{PartitionIndex, ProducerId, TopicPartition};
 
 /// Why no transaction can begin.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -139,17 +140,41 @@ impl<P: Platform> Transaction<'_, P> {
         self.producer.send_placed(record, headers, placed)
     }
 
+    /// See [`Producer::flush`].
+    pub async fn flush(&self) {
+        self.producer.flush().await;
+    }
+
+    /// See [`Producer::leader_epoch`].
+    #[must_use]
+    pub fn leader_epoch(&self, partition: &TopicPartition) -> LeaderEpoch {
+        self.producer.leader_epoch(partition)
+    }
+
     /// Commits how far a consumer has come, with the transaction or not at all. The coordinator refuses that if the group does not
     /// count on this member any more.
     ///
     /// # Errors
     /// The offsets will not be committed, and so the transaction can only be aborted.
     pub async fn commit_offsets(&self, offsets: &Offsets, member: &GroupMetadata) -> Result<(), ClientError> {
+        self.commit_offsets_with_metadata(offsets, &OffsetMetadata::new(), member).await
+    }
+
+    /// Like [`Transaction::commit_offsets`], with text for some of the partitions.
+    ///
+    /// # Errors
+    /// The offsets will not be committed, and so the transaction can only be aborted.
+    pub async fn commit_offsets_with_metadata(
+        &self,
+        offsets: &Offsets,
+        metadata: &OffsetMetadata,
+        member: &GroupMetadata,
+    ) -> Result<(), ClientError> {
         let shared = &self.producer.shared;
         let Some(ownership) = &shared.ownership else {
             return Err(ClientError::Broker(ErrorCode::InvalidTxnState));
         };
-        let added = shared.add_offsets(ownership, offsets, member).await;
+        let added = shared.add_offsets(ownership, offsets, metadata, member).await;
         added.inspect_err(|error| shared.fail_transaction(error))
     }
 

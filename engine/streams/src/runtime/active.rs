@@ -111,6 +111,13 @@ impl Tasks {
         self.routes.keys()
     }
 
+    /// The inputs and the changelogs of each task that has a store.
+    pub(super) fn with_state(&self) -> impl Iterator<Item = (Vec<TopicPartition>, &[TopicPartition])> {
+        self.all.iter().filter(|active| !active.changelogs.is_empty()).map(|active| {
+            (active.inputs.all.iter().map(|input| input.partition.clone()).collect(), &active.changelogs[..])
+        })
+    }
+
     pub(super) fn stores(&mut self) -> impl Iterator<Item = (&TopicPartition, &mut Store)> {
         self.all.iter_mut().flat_map(|active| active.changelogs.iter().zip(active.task.stores()))
     }

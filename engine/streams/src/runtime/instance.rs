@@ -9,7 +9,8 @@ use std::rc::Rc;
 
 use futures_util::FutureExt as _;
 use tribunal_engine::client::{
-    Admin, Callback, ClientError, ConsumedRecord, Consumer, ConsumerEvent, Kafka, Offsets, RebalanceListener,
+    Admin, Callback, ClientError, ConsumedRecord, Consumer, ConsumerEvent, Kafka, OffsetMetadata, Offsets,
+    RebalanceListener,
 };
 use tribunal_engine::driver::{Clock as _, Platform, Spawner as _};
 use tribunal_engine::id::TopicPartition;
@@ -18,6 +19,7 @@ use tribunal_engine::time::{Duration, Instant};
 use tribunal_engine::variant::StreamsBug;
 
 use super::active::{Backends, Tasks};
+use super::epochs::Epochs;
 use super::restore::{Restoration, checkpoint};
 use super::topics::{self, Topics};
 use super::writer::{Writer, done};
@@ -52,7 +54,8 @@ struct Instance<P: Platform> {
     kept: Backends,
     /// The offsets of the last commit, or where the tasks started.
     committed: Offsets,
-    /// Records that were processed since then.
+    epochs: Epochs,
+    /// Records that were processed since the last commit.
     processed: u64,
     next_commit: Instant,
     next_purge: Instant,
@@ -136,6 +139,7 @@ pub(super) async fn run<P: Platform>(
         tasks: Tasks::default(),
         kept: Backends::new(),
         committed: Offsets::new(),
+        epochs: Epochs::default(),
         processed: 0,
         next_commit: Instant::START,
         next_purge,
@@ -250,6 +254,16 @@ impl<P: Platform> Instance<P> {
         }
         self.tasks.find_ends(consumer).await?;
         self.committed = self.tasks.offsets(consumer);
+        let inputs: Vec<TopicPartition> = self.tasks.with_state().flat_map(|(inputs, _)| inputs).collect();
+        let metadata = if inputs.is_empty() {
+            OffsetMetadata::new()
+        } else {
+            done("read the committed offsets", consumer.committed_metadata(inputs).await)?
+        };
+        self.epochs = Epochs::new(self.tasks.with_state(), &self.topics, &metadata);
+        for (changelog, epoch) in self.epochs.of_changelogs() {
+            self.admin.require_leader_epoch(changelog, epoch);
+        }
         self.phase = Phase::Restoring(
             Restoration::begin(&self.admin, &self.restorer, &self.topics, &mut self.tasks).await?,
         );
@@ -290,7 +304,9 @@ impl<P: Platform> Instance<P> {
         if !has_moved && !self.writer.has_outputs() && self.tasks.uncommitted() == 0 {
             return Ok(());
         }
-        let ends = self.writer.commit(consumer, self.tasks.changes()?, [&self.committed, &offsets]).await?;
+        let changes = self.tasks.changes()?;
+        let ends =
+            self.writer.commit(consumer, changes, [&self.committed, &offsets], &mut self.epochs).await?;
         for ((changelog, store), end) in self.tasks.stores().zip(ends) {
             store.commit(end.map(|end| checkpoint(&self.topics, changelog, end)))?;
         }

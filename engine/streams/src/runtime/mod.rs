@@ -2,6 +2,7 @@
 
 mod active;
 mod config;
+mod epochs;
 mod instance;
 mod observer;
 mod reset;

@@ -15,6 +15,7 @@ use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::time::Timestamp;
 use tribunal_engine::variant::StreamsBug;
 
+use super::epochs::Epochs;
 use super::{Application, Failure, Observer};
 use crate::{Error, Output, RawRecord};
 
@@ -62,6 +63,7 @@ pub(super) fn failure(action: &str, error: ClientError) -> Failure {
                         | ErrorCode::InvalidRecord
                         | ErrorCode::InvalidTimestamp
                         | ErrorCode::InvalidTransactionTimeout
+                        | ErrorCode::OffsetMetadataTooLarge
                         | ErrorCode::FencedInstanceId
                         | ErrorCode::UnsupportedVersion
                 )
@@ -188,13 +190,14 @@ impl<P: Platform> Writer<P> {
         consumer: &Consumer<P>,
         changes: Vec<Changes>,
         [before, offsets]: [&Offsets; 2],
+        epochs: &mut Epochs,
     ) -> Result<Vec<Option<i64>>, Failure> {
         if self.is_transactional {
-            return self.commit_transaction(consumer, changes, offsets).await;
+            return self.commit_transaction(consumer, changes, offsets, epochs).await;
         }
         // Outputs come first. A changelog that says that a window has closed is otherwise the end of its result.
         if self.bug == StreamsBug::CommitBeforeFlush {
-            done("commit offsets", consumer.commit_sync(Some(offsets.clone())).await)?;
+            done("commit offsets", consumer.commit_with_metadata(offsets, &epochs.metadata()).await)?;
         }
         self.producer.flush().await;
         self.confirm(0).await?;
@@ -202,7 +205,7 @@ impl<P: Platform> Writer<P> {
             || changes.iter().filter(|(_, records)| !records.is_empty()).map(|(changelog, _)| changelog);
         if changed().next().is_some() {
             // Nothing fences a producer without transactions. This keeps most zombies from overwriting their successor's state.
-            done("commit offsets", consumer.commit_sync(Some(before.clone())).await)?;
+            done("commit offsets", consumer.commit_with_metadata(before, &epochs.metadata()).await)?;
             self.observer.iter().for_each(|observer| observer.writes_changelogs(&mut changed()));
         }
         let sent = send_changes(changes, |record, headers| {
@@ -210,7 +213,8 @@ impl<P: Platform> Writer<P> {
         });
         self.producer.flush().await;
         let ends = ends(sent).await?;
-        done("commit offsets", consumer.commit_sync(Some(offsets.clone())).await)?;
+        epochs.advance(|changelog| self.producer.leader_epoch(changelog));
+        done("commit offsets", consumer.commit_with_metadata(offsets, &epochs.metadata()).await)?;
         Ok(ends)
     }
 
@@ -219,6 +223,7 @@ impl<P: Platform> Writer<P> {
         consumer: &Consumer<P>,
         changes: Vec<Changes>,
         offsets: &Offsets,
+        epochs: &mut Epochs,
     ) -> Result<Vec<Option<i64>>, Failure> {
         let transaction = self.producer.begin().await.map_err(cannot_begin)?;
         self.bytes = 0;
@@ -233,8 +238,15 @@ impl<P: Platform> Writer<P> {
             transaction.send_with_headers(record, headers).boxed_local()
         });
         if let Some(member) = consumer.group_metadata() {
-            // A refusal is the reason why the commit fails.
-            let _ = transaction.commit_offsets(offsets, &member).await;
+            // The offsets are sent beside the records, and once more if those went to a new leader. A refusal is the reason why the
+            // commit fails.
+            while transaction.commit_offsets_with_metadata(offsets, &epochs.metadata(), &member).await.is_ok()
+            {
+                transaction.flush().await;
+                if !epochs.advance(|changelog| transaction.leader_epoch(changelog)) {
+                    break;
+                }
+            }
         }
         done("commit a transaction", transaction.commit().await)?;
         ends(sent).await

@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use super::lane::Ticket;
 use super::membership::{After, Identity, Machine, NO_GENERATION};
-use super::{Group, Offsets};
+use super::{Group, OffsetMetadata, Offsets};
 use crate::client::consumer::{ConsumerEvent, Position};
 use crate::client::coordinator::reply;
 use crate::client::offsets::API_TIMEOUT;
@@ -42,11 +42,31 @@ struct Aside {
     by: Result<Identity, ErrorCode>,
 }
 
+/// The partitions of a commit, with or without a transaction.
+pub(in crate::client) fn to_commit(offsets: &Offsets, metadata: &OffsetMetadata) -> Vec<OffsetToCommit> {
+    let commit = |(partition, position): (&TopicPartition, &Position)| OffsetToCommit {
+        partition: partition.clone(),
+        offset: position.offset,
+        leader_epoch: position.leader_epoch,
+        metadata: Some(metadata.get(partition).cloned().unwrap_or_default()),
+    };
+    offsets.iter().map(commit).collect()
+}
+
+/// What a group has committed of some partitions.
+#[derive(Default)]
+pub(in crate::client::consumer) struct Committed {
+    /// `None` for a partition of which nothing is committed.
+    pub(in crate::client::consumer) positions: Vec<(TopicPartition, Option<Position>)>,
+    pub(in crate::client::consumer) metadata: OffsetMetadata,
+}
+
 impl<P: Platform> Group<P> {
     /// Commits, again and again where that may help, for at most `limit`.
     pub(in crate::client::consumer) async fn commit(
         &self,
         offsets: &Offsets,
+        metadata: &OffsetMetadata,
         limit: Duration,
     ) -> Outcome<()> {
         let ticket = self.lane.ticket();
@@ -58,7 +78,7 @@ impl<P: Platform> Group<P> {
             let mut failures = 0;
             loop {
                 under_way = true;
-                let attempt = self.attempt(offsets, None).await;
+                let attempt = self.attempt(offsets, metadata, None).await;
                 under_way = false;
                 match attempt {
                     Attempt::Done => return Outcome::Ok(()),
@@ -86,7 +106,7 @@ impl<P: Platform> Group<P> {
             self.auto_commit_under_way.set(true);
         }
         self.cluster.platform().spawner().spawn("client-commit", async move {
-            let (outcome, again) = match group.attempt(&offsets, Some(aside)).await {
+            let (outcome, again) = match group.attempt(&offsets, &OffsetMetadata::new(), Some(aside)).await {
                 Attempt::Done => (Outcome::Ok(()), false),
                 Attempt::Refused(outcome) => (outcome, false),
                 Attempt::Again(error, true) => (Outcome::Unknown(error), true),
@@ -114,7 +134,7 @@ impl<P: Platform> Group<P> {
     }
 
     /// One attempt; lets the next commit go once this one is sent.
-    async fn attempt(&self, offsets: &Offsets, aside: Option<Aside>) -> Attempt {
+    async fn attempt(&self, offsets: &Offsets, metadata: &OffsetMetadata, aside: Option<Aside>) -> Attempt {
         if let Some(aside) = &aside {
             aside.ticket.turn().await;
         }
@@ -127,7 +147,7 @@ impl<P: Platform> Group<P> {
             Ok(committer) => committer,
             Err(error) => return Attempt::Refused(Outcome::Failed(ClientError::Broker(error))),
         };
-        let request = self.commit_request(&committer, offsets);
+        let request = self.commit_request(&committer, offsets, metadata);
         let call = connection.call(request.into(), self.cluster.config().request_timeout);
         drop((connection, aside));
         let began = self.cluster.now();
@@ -164,21 +184,20 @@ impl<P: Platform> Group<P> {
         })
     }
 
-    fn commit_request(&self, committer: &Identity, offsets: &Offsets) -> OffsetCommitRequest {
+    fn commit_request(
+        &self,
+        committer: &Identity,
+        offsets: &Offsets,
+        metadata: &OffsetMetadata,
+    ) -> OffsetCommitRequest {
         let member = !committer.member_id.is_empty();
-        let commit = |(partition, position): (&TopicPartition, &Position)| OffsetToCommit {
-            partition: partition.clone(),
-            offset: position.offset,
-            leader_epoch: position.leader_epoch,
-            metadata: Some(String::new()),
-        };
         OffsetCommitRequest {
             group_id: self.config.group_id.clone(),
             generation: committer.generation,
             member_id: committer.member_id.clone(),
             group_instance_id: self.config.group_instance_id.clone().filter(|_| member),
             retention_ms: -1,
-            partitions: offsets.iter().map(commit).collect(),
+            partitions: to_commit(offsets, metadata),
         }
     }
 
@@ -241,18 +260,20 @@ impl<P: Platform> Group<P> {
         if !self.config.enable_auto_commit || offsets.is_empty() {
             return;
         }
-        let outcome = self.commit(&offsets, self.config.max_poll_interval.min(API_TIMEOUT)).await;
+        let outcome = self
+            .commit(&offsets, &OffsetMetadata::new(), self.config.max_poll_interval.min(API_TIMEOUT))
+            .await;
         self.tell_committed(offsets, outcome, true);
     }
 
-    /// How far the group has come; `None` for partitions nothing is committed of. One attempt.
+    /// How far the group has come. One attempt.
     ///
     /// # Errors
     /// The coordinator cannot be asked now, or cannot tell.
     pub(super) async fn fetch_committed(
         &self,
         partitions: Vec<TopicPartition>,
-    ) -> Result<Vec<(TopicPartition, Option<Position>)>, ClientError> {
+    ) -> Result<Committed, ClientError> {
         let asking = match &*self.machine.borrow() {
             machine @ Machine::Consumer(_) if machine.is_stable() => Some(machine.identity()),
             _ => None,
@@ -281,13 +302,18 @@ impl<P: Platform> Group<P> {
             return Err(ClientError::Broker(error));
         }
         let told: BTreeMap<_, _> = fetched.partitions.iter().map(|one| (&one.partition, one)).collect();
-        let mut found = Vec::with_capacity(partitions.len());
+        let mut found = Committed::default();
         for partition in partitions {
             let offset = told.get(&partition).ok_or(ClientError::Incomplete(ApiKey::OffsetFetch))?;
             // A deposed leader does not know this epoch, and its answer would reset the position (KIP-320).
             self.cluster.learn_epoch(&partition, offset.leader_epoch);
             let position = Position { offset: offset.offset, leader_epoch: offset.leader_epoch };
-            found.push((partition, Some(position).filter(|position| position.offset != Offset::NONE)));
+            if let Some(text) = offset.metadata.as_ref().filter(|text| !text.is_empty()) {
+                found.metadata.insert(partition.clone(), text.clone());
+            }
+            found
+                .positions
+                .push((partition, Some(position).filter(|position| position.offset != Offset::NONE)));
         }
         Ok(found)
     }
@@ -297,7 +323,7 @@ impl<P: Platform> Group<P> {
         &self,
         partitions: Vec<TopicPartition>,
         limit: Duration,
-    ) -> Outcome<Vec<(TopicPartition, Option<Position>)>> {
+    ) -> Outcome<Committed> {
         let mut last = ClientError::ApiTimeout(limit);
         let found = self
             .cluster

@@ -31,6 +31,7 @@ use std::rc::Rc;
 use tokio::sync::Notify;
 use uuid::Uuid;
 
+pub(in crate::client) use self::commit::to_commit;
 use self::lane::Lane;
 pub use self::listener::{Callback, RebalanceListener};
 use self::membership::{Identity, Machine, NO_GENERATION};
@@ -52,6 +53,9 @@ use crate::variant::Guard;
 
 /// How far a consumer has come, by partition: the next offset to read.
 pub type Offsets = BTreeMap<TopicPartition, Position>;
+
+/// Text that is committed with the offset of a partition. Brokers accept up to `offset.metadata.max.bytes` for each.
+pub type OffsetMetadata = BTreeMap<TopicPartition, String>;
 
 /// Who a member is for its group.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -216,7 +216,7 @@ impl<P: Platform> Consumer<P> {
                     return;
                 }
                 match group.fetch_committed(still).await {
-                    Ok(found) => shared.start_from(&waiting, found),
+                    Ok(found) => shared.start_from(&waiting, found.positions),
                     Err(ClientError::Closed | ClientError::Connection(ConnectionError::Refused(_))) => return,
                     Err(ClientError::Broker(error)) if error.is_denial() => {
                         group.machine.borrow_mut().fail(error);
