@@ -26,7 +26,7 @@ use crate::checker::group::groups;
 use crate::checker::group::groups_progress::ends_in_a_slow_poll;
 use crate::evidence::fault::{FaultRecord, FaultTarget, Sides};
 use crate::evidence::history::{ProducerInfo, Send, UNDELIVERED};
-use crate::judge::invariant;
+use crate::judge::{invariant, watchdog};
 
 /// Whether a condition holds; `None` if nothing of the kind happened.
 ///
@@ -190,6 +190,9 @@ impl Doubts<'_> {
             (_, Quantity::WriteStall) => self.facts.measured.partitions.keys().find_map(|it| self.of_outage(it)),
             (_, Quantity::BrokenInvariants) => {
                 Some(Doubt { at_most: ANY_NUMBER, why: invariant::unchecked(self.plan, self.facts.run)? })
+            }
+            (_, Quantity::Slow) => {
+                Some(Doubt { at_most: ANY_NUMBER, why: watchdog::unwatched(self.plan, self.facts.run)? })
             }
             (_, Quantity::Rto(fault)) => self.of_recovery(fault),
             (_, Quantity::Lost | Quantity::LostBy(_)) => self.of_loss(ANY_NUMBER),

@@ -13,6 +13,7 @@ mod tests;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_results::format;
 use tribunal_scenario::Plan;
 
 use super::measure::Measured;
@@ -122,6 +123,15 @@ pub(crate) fn alarms(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<
     let alarm =
         |(watchdog, watch): (Watchdog, Watch)| Some(Alarm { watchdog, text: sites.iter().find_map(watch)? });
     ALL.into_iter().filter_map(alarm).collect()
+}
+
+/// Why a part of a run is not watched, if one is not.
+pub(crate) fn unwatched(plan: &Plan, run: &RunOutcome) -> Option<String> {
+    let since = quiet::permitted_harm(run.altered.as_deref().unwrap_or(plan), run)?;
+    Some(format!(
+        "watchdogs were off from {} on, as the settings or the hardware can explain a stall after that",
+        format::moment(since.as_nanos())
+    ))
 }
 
 /// The measure `write-stall`; `None` if no such time lasted a second.
