@@ -123,6 +123,15 @@ impl<P: Platform> Kafka<P> {
         Admin::start(platform, bootstrap, &self.client_id, config, rng)
     }
 
+    /// The same with the timeouts of a consumer that has these settings.
+    ///
+    /// # Errors
+    /// Every setting that does not exist or has a bad value.
+    #[doc(hidden)]
+    pub fn admin_like_consumer(&self, settings: &[(&str, &str)]) -> Result<Admin<P>, ConfigErrors> {
+        Ok(self.admin_with(ClusterConfig::from(&ConsumerConfig::from_properties(&properties(settings))?)))
+    }
+
     /// Starts a producer.
     ///
     /// # Errors

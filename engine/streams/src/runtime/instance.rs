@@ -119,7 +119,7 @@ pub(super) async fn run<P: Platform>(
         .cloned()
         .unwrap_or_else(|| format!("{:016x}", kafka.random()));
     let transactional_id = format!("{}-{name}", config.application);
-    let (admin, writer) = (kafka.admin(), Writer::new(&kafka, &application, &transactional_id)?);
+    let (admin, writer) = (application.admin(&kafka)?, Writer::new(&kafka, &application, &transactional_id)?);
     let topics = topics::prepare(kafka.platform(), &admin, &plan, config).await?;
     let slot = Rc::new(Cell::new(None));
     member

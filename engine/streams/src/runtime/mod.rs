@@ -13,7 +13,7 @@ mod writer;
 use std::io;
 use std::rc::Rc;
 
-use tribunal_engine::client::Kafka;
+use tribunal_engine::client::{Admin, Kafka};
 use tribunal_engine::driver::Platform;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicPartition;
@@ -201,6 +201,11 @@ impl Application {
     /// An instance is still running, or the cluster refuses. A reset that has failed can be repeated.
     pub async fn reset<P: Platform>(&self, kafka: &Kafka<P>) -> Result<(), Error> {
         reset::reset(self, kafka).await
+    }
+
+    fn admin<P: Platform>(&self, kafka: &Kafka<P>) -> Result<Admin<P>, Error> {
+        let admin = kafka.admin_like_consumer(&self.config.consumer_settings());
+        admin.map_err(|errors| Error::Config(errors.to_string()))
     }
 
     fn tell(&self, event: &Event) {

@@ -17,7 +17,7 @@ use crate::Error;
 const PAUSE: Duration = Duration::from_millis(250);
 
 pub(super) async fn reset<P: Platform>(application: &Application, kafka: &Kafka<P>) -> Result<(), Error> {
-    let (plan, admin) = (application.plan()?, kafka.admin());
+    let (plan, admin) = (application.plan()?, application.admin(kafka)?);
     let consumer = kafka
         .consumer(&application.config.consumer_settings())
         .map_err(|errors| Error::Config(errors.to_string()))?;

@@ -14,7 +14,7 @@ use crate::evidence::fault::FaultTarget;
 use crate::evidence::history::{Send, SendFailure, SendOutcome};
 use crate::evidence::journal::Refusal;
 use crate::evidence::view::{ClusterEvent, ClusterEventKind, Rebalance};
-use crate::judge::measure::{Span, measure};
+use crate::judge::measure::{RunFacts, Span, decide, measure};
 use crate::judge::state::State;
 use crate::sample::orders;
 
@@ -121,6 +121,19 @@ fn a_cluster_that_recovers_is_not_slow_and_a_restarted_consumer_reads_again() {
     let measured = measure(&case.plan, &case.run);
     let (_, outage) = measured.longest_read_outage().expect("the consumer was away");
     assert!(outage.length() < Duration::from_secs(3), "{outage:?}");
+}
+
+#[test]
+fn a_run_that_is_watched_only_in_part_leaves_slow_undecided() {
+    let decided = |case: Case| {
+        let mut measured = measure(&case.plan, &case.run);
+        measured.alarms = Some(alarms(&case.plan, &case.run, &measured));
+        let condition = tribunal_scenario::expr::parse("slow == 0").expect("a condition");
+        decide(&case.plan, RunFacts { run: &case.run, measured: &measured }, &condition)
+    };
+    assert_eq!(decided(Case::new()), Ok(Some(true)));
+    let damaged = decided(Case::with(r#"action = "disk-corrupt", target = "disk(broker 1)""#, "safe"));
+    assert!(damaged.as_ref().is_err_and(|why| why.starts_with("watchdogs were off from")), "{damaged:?}");
 }
 
 #[test]

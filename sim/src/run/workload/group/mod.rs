@@ -220,7 +220,8 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
             Commit::AutoAsync => worker.hand_over(deliveries),
         }
     }
-    consumer.close(GOODBYE).await;
+    // An automatic commit may end while the consumer closes.
+    recorder.during(&consumer.handle(), consumer.close(GOODBYE)).await;
 }
 
 /// The next records; `None` when the member is to leave.

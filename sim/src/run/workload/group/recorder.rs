@@ -233,7 +233,7 @@ impl MemberRecorder {
         self.refused.get()
     }
 
-    /// Waits for a poll, and writes down at once what happens meanwhile: a position that was reset may be committed in a poll that
+    /// Waits for a poll or a close, and writes down at once what happens meanwhile: a position that was reset may be committed in a poll that
     /// never returns.
     pub(super) async fn during<T>(
         &self,
