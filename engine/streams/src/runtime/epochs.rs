@@ -91,7 +91,7 @@ mod tests {
     /// One task with two inputs, and a changelog for each id.
     fn task(ids: &[u128], committed: &OffsetMetadata) -> Epochs {
         let changelogs: Vec<_> =
-            (0..ids.len()).map(|n| TopicPartition::new(&*format!("log-{n}"), 0)).collect();
+            (0..ids.len()).map(|n| TopicPartition::new(&format!("log-{n}"), 0)).collect();
         let topics =
             changelogs.iter().zip(ids).map(|(it, id)| (it.topic.clone(), Topic { id: *id, partitions: 1 }));
         let inputs = vec![TopicPartition::new("left", 0), TopicPartition::new("right", 0)];
