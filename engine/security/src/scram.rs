@@ -3,9 +3,9 @@
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 
+use aws_lc_rs::{digest, hmac, pbkdf2};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ring::{digest, hmac, pbkdf2};
 
 /// Fewer would make a password easier to guess, and more would let a server stall the client. Kafka allows 16 384.
 const ITERATIONS: RangeInclusive<u32> = ITERATIONS_MIN.get()..=131_072;

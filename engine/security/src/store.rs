@@ -165,7 +165,7 @@ impl Identity {
         } else {
             (key.key(password)?, chain.unwrap_or(key).certificates(password)?)
         };
-        let signer = rustls::crypto::ring::sign::any_supported_type(&private).map_err(|_| {
+        let signer = rustls::crypto::aws_lc_rs::sign::any_supported_type(&private).map_err(|_| {
             key.problem(
                 "its kind of key is not supported; use RSA with 2048 to 4096 bits, P-256, P-384 or Ed25519",
             )

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use ring::{digest, hmac};
+use aws_lc_rs::{digest, hmac};
 
 use super::acls::RECORDS_MAX;
 use crate::config::BrokerConfig;
