@@ -1,6 +1,6 @@
 //! The charts of an application's trial, on one time axis.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::application::{Activity, ApplicationTrial, Progress};
 use tribunal_results::artifact::FaultBand;
 use tribunal_results::format;
@@ -19,8 +19,8 @@ fn panel(
     (id, title, desc): (&str, &str, &str),
     (height, y): (u32, Axis),
     series: &[Series],
-    more: &Markup,
-) -> Markup {
+    more: &Html,
+) -> Html {
     let band = |(start_ns, end_ns)| {
         let [name, action, target, hardware] = Default::default();
         FaultBand { name, action, target, start_ns, end_ns, hardware, struck: None }
@@ -44,7 +44,7 @@ fn scale(trial: &ApplicationTrial) -> TimeScale {
 }
 
 /// A lane for each instance, and one for each fault.
-pub(crate) fn instance_lanes(trial: &ApplicationTrial) -> Markup {
+pub(crate) fn instance_lanes(trial: &ApplicationTrial) -> Html {
     let mut faults: Vec<&str> = Vec::new();
     for fault in trial.faults.iter().filter(|fault| fault.span_ns.is_some()) {
         if !faults.contains(&fault.name.as_str()) {
@@ -90,7 +90,7 @@ pub(crate) fn instance_lanes(trial: &ApplicationTrial) -> Markup {
 }
 
 /// Three lines.
-pub(crate) fn progress(trial: &ApplicationTrial, index: usize, own: &Progress, says: &str) -> Markup {
+pub(crate) fn progress(trial: &ApplicationTrial, index: usize, own: &Progress, says: &str) -> Html {
     let lines = [&own.delivered, &own.committed, &own.processed];
     let highest =
         lines.iter().filter_map(|line| line.last()).map(|(_, value)| *value).max().unwrap_or(0).max(1);

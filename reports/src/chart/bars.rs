@@ -1,6 +1,6 @@
 //! The latency of the variants as bars: the median inside the 99th percentile.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::Percentiles;
 use tribunal_results::format;
 
@@ -18,7 +18,7 @@ const BAR: u32 = 17;
 const LABEL_MAX: usize = 58;
 
 /// One pair of bars for each label.
-pub(crate) fn latency_bars(rows: &[(&str, Percentiles)], title: &str) -> Markup {
+pub(crate) fn latency_bars(rows: &[(&str, Percentiles)], title: &str) -> Html {
     let labels: Vec<Vec<String>> = rows.iter().map(|(label, _)| wrapped(label, LABEL_MAX)).collect();
     let mut middles: Vec<u32> = Vec::new();
     let mut bottom = 2;

@@ -1,6 +1,6 @@
 //! The changes of a database over time: committed, captured, stored and confirmed.
 
-use maud::Markup;
+use maud::Html;
 use tribunal_results::artifact::{CapturePoint, CaptureTrack};
 
 use super::{Run, counts};
@@ -17,7 +17,7 @@ pub(crate) const CAPTURE_LINES: [Line; 4] = [
 ];
 
 /// The panel of one connector.
-pub(crate) fn capture(run: Run<'_>, number: usize, track: &CaptureTrack, desc: &str) -> Markup {
+pub(crate) fn capture(run: Run<'_>, number: usize, track: &CaptureTrack, desc: &str) -> Html {
     let lines = CAPTURE_LINES
         .map(|(_, value)| track.points.iter().map(|point| (point.at_ns, value(point))).collect());
     let title = format!("Changes of connector {} over time", track.connector);

@@ -1,6 +1,6 @@
 //! Counts over time, each as a line of steps.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::format;
 
 use super::Run;
@@ -17,7 +17,7 @@ pub(crate) fn counts(
     (id, title, desc): (&str, &str, &str),
     lines: Vec<Vec<(u64, u64)>>,
     end_ns: u64,
-) -> Markup {
+) -> Html {
     let highest = lines.iter().flatten().map(|(_, value)| *value).max().unwrap_or(0).max(1);
     let step = round_step(highest.div_ceil(4));
     let top = highest.div_ceil(step).saturating_mul(step);

@@ -1,6 +1,6 @@
 //! Seeds against variants: one small cell each, its shape tells the outcome as well as its colour.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Campaign, CampaignRow, Outcome};
 
 use super::svg::{Drawing, TOP, clip, num};
@@ -14,7 +14,7 @@ const CELL_MIN: f64 = 5.0;
 const LABEL: u32 = 16;
 
 /// The map.
-pub(crate) fn heat_map(campaign: &Campaign) -> Markup {
+pub(crate) fn heat_map(campaign: &Campaign) -> Html {
     let seeds = campaign.seeds.len().max(1);
     let room = f64::from(RIGHT - LEFT);
     let cell = (room / seeds as f64).clamp(CELL_MIN, CELL_MAX);

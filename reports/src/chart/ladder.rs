@@ -1,6 +1,6 @@
 //! How one record was lost, as a ladder: one column per actor, one rung per step, time downwards.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{ChainStep, LossChain, StepKind};
 use tribunal_results::format;
 
@@ -16,7 +16,7 @@ const ROW: u32 = 36;
 const MARGIN: f64 = 150.0;
 
 /// The ladder of a chain.
-pub(crate) fn ladder(id: &str, chain: &LossChain) -> Markup {
+pub(crate) fn ladder(id: &str, chain: &LossChain) -> Html {
     let steps = &chain.steps[..chain.steps.len().min(RUNGS_MAX)];
     let actors = actors(steps);
     let rows = u32::try_from(steps.len()).unwrap_or(0);
@@ -84,7 +84,7 @@ fn glyph(kind: StepKind) -> &'static str {
 }
 
 /// An arrow between two actors, or a mark on one.
-fn rung(step: &ChainStep, y: u32, column: &dyn Fn(&str) -> f64) -> Markup {
+fn rung(step: &ChainStep, y: u32, column: &dyn Fn(&str) -> f64) -> Html {
     let from = column(&step.from);
     let label = clip(&format!("{}{}", glyph(step.kind), step.label), 44);
     let Some(to) = step.to.as_deref().map(column).filter(|to| (to - from).abs() > 1.0) else {
@@ -110,7 +110,7 @@ fn rung(step: &ChainStep, y: u32, column: &dyn Fn(&str) -> f64) -> Markup {
 }
 
 /// A label right of a mark, or left of it near the right edge.
-fn beside(label: &str, x: f64, y: u32) -> Markup {
+fn beside(label: &str, x: f64, y: u32) -> Html {
     let right = x + 12.0 + text_width(label) < f64::from(WIDTH);
     let (x, anchor) = if right { (x + 12.0, "start") } else { (x - 12.0, "end") };
     html! { text.halo x=(num(x)) y=(y) text-anchor=(anchor) { (label) } }

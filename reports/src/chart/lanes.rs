@@ -1,6 +1,6 @@
 //! Lanes over time: phases, story marks and faults; brokers with their roles.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{
     BrokerLane, BrokerState, Exhibit, FaultBand, ReplicaRole, RoleInterval, StateInterval,
 };
@@ -15,7 +15,7 @@ const FAULT_LANES_MAX: usize = 12;
 const BROKER_LANES_MAX: usize = 48;
 
 /// Phases, numbers of the story, and one lane per fault.
-pub(crate) fn fault_band(run: Run<'_>, desc: &str) -> Markup {
+pub(crate) fn fault_band(run: Run<'_>, desc: &str) -> Html {
     let marks = story_marks(run);
     let mark_rows = marks.iter().map(|(_, _, row)| row + 1).max().unwrap_or(0);
     let faults = run.faults();
@@ -52,7 +52,7 @@ pub(crate) fn fault_band(run: Run<'_>, desc: &str) -> Markup {
 }
 
 /// One fault: its name before the lane, hatching by family, what and whom in words.
-fn fault_lane(run: Run<'_>, fault: &FaultBand, y: u32, named: bool) -> Markup {
+fn fault_lane(run: Run<'_>, fault: &FaultBand, y: u32, named: bool) -> Html {
     let (from, to) = (run.scale.x(fault.start_ns), run.scale.x(fault.end_ns));
     let words = format!("{} {}", fault.action, fault.target);
     // The label before the lane has room for a short name only.
@@ -102,7 +102,7 @@ fn story_marks(run: Run<'_>) -> Vec<(f64, usize, u32)> {
 }
 
 /// One lane per broker and partition.
-pub(crate) fn broker_lanes(run: Run<'_>, desc: &str) -> Markup {
+pub(crate) fn broker_lanes(run: Run<'_>, desc: &str) -> Html {
     let lanes: Vec<(&BrokerLane, String)> = run
         .exhibit
         .brokers
@@ -146,7 +146,7 @@ fn partitions(broker: &BrokerLane) -> Vec<String> {
     names
 }
 
-fn state_bar(run: Run<'_>, state: &StateInterval, y: u32, height: u32) -> Markup {
+fn state_bar(run: Run<'_>, state: &StateInterval, y: u32, height: u32) -> Html {
     let (from, to) = (run.scale.x(state.start_ns), run.scale.x(state.end_ns));
     let (class, hatching, word) = match state.state {
         BrokerState::Up => return html! {},
@@ -163,7 +163,7 @@ fn state_bar(run: Run<'_>, state: &StateInterval, y: u32, height: u32) -> Markup
     }
 }
 
-fn role_bar(run: Run<'_>, role: &RoleInterval, y: u32, height: u32) -> Markup {
+fn role_bar(run: Run<'_>, role: &RoleInterval, y: u32, height: u32) -> Html {
     let (from, to) = (run.scale.x(role.start_ns), run.scale.x(role.end_ns));
     let (class, word) = match role.role {
         ReplicaRole::Leader => ("role-leader", "leader"),

@@ -1,6 +1,6 @@
 //! Latency over time: median, 99th percentile and maximum of each window, on a logarithmic axis; gaps stay gaps.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, LatencyWindow, RunArtifact};
 use tribunal_results::format;
 
@@ -17,7 +17,7 @@ const WINDOWS_MAX: usize = 900;
 const HEIGHT: u32 = 150;
 
 /// The panel; `None` if nothing completed.
-pub(crate) fn latency(run: Run<'_>) -> Option<Markup> {
+pub(crate) fn latency(run: Run<'_>) -> Option<Html> {
     let exhibit = run.exhibit;
     if exhibit.latency.is_empty() {
         return None;
@@ -53,7 +53,7 @@ pub(crate) fn sentence(exhibit: &Exhibit) -> String {
 }
 
 /// One small chart per variant that kept a run, all on one scale.
-pub(crate) fn latency_multiples(artifact: &RunArtifact) -> Vec<(String, Markup)> {
+pub(crate) fn latency_multiples(artifact: &RunArtifact) -> Vec<(String, Html)> {
     let shown: Vec<(usize, &str, &Exhibit)> = artifact
         .variants
         .iter()
@@ -165,7 +165,7 @@ fn thin(windows: &[LatencyWindow]) -> Vec<LatencyWindow> {
 }
 
 /// Names at the ends of the lines, pushed apart.
-fn labels(exhibit: &Exhibit, scale: TimeScale, y: &Axis, frame: Frame) -> Markup {
+fn labels(exhibit: &Exhibit, scale: TimeScale, y: &Axis, frame: Frame) -> Html {
     let Some(last) = exhibit.latency.iter().max_by_key(|window| window.start_ns) else { return html! {} };
     let bottom = i32::try_from((frame.height - frame.below) * 2).unwrap_or(i32::MAX);
     let place = |value: u64| y.place(log10_micro(value), bottom, (frame.top * 2).cast_signed());

@@ -1,6 +1,6 @@
 //! Rising load: what comes through of it, and how long a write takes, on logarithmic axes.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::format;
 use tribunal_results::load_test::{LoadCurve, LoadPoint, LoadTest};
 
@@ -44,7 +44,7 @@ pub(crate) fn load_charts(
     test: &LoadTest,
     (chart, first): (LoadChart, usize),
     panels: &[Panel<'_>],
-) -> Vec<Markup> {
+) -> Vec<Html> {
     let points = || test.curves.iter().flat_map(|curve| &curve.points);
     let offered = || points().map(|point| point.offered);
     // What takes no time has no place on a logarithmic axis.
@@ -86,7 +86,7 @@ fn series(chart: LoadChart, x: &Axis, lines: &[(usize, &LoadCurve)]) -> Vec<Seri
 }
 
 /// The line of that place in a legend.
-pub(crate) fn line_swatch(place: usize) -> Markup {
+pub(crate) fn line_swatch(place: usize) -> Html {
     html! {
         svg.double.swatch viewBox="0 0 80 16" aria-hidden="true" focusable="false" {
             title { "Line" }

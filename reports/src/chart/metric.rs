@@ -1,6 +1,6 @@
 //! One of Kafka's metrics over time, with a line for each source. A gap is a time in which the source reported nothing.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::MetricSeries;
 use tribunal_results::format;
 
@@ -26,7 +26,7 @@ pub(crate) fn metric_value(thousandths: u64) -> String {
 }
 
 /// The panel of these lines.
-pub(crate) fn metric(run: Run<'_>, id: &str, lines: &[&MetricSeries], title: &str, desc: &str) -> Markup {
+pub(crate) fn metric(run: Run<'_>, id: &str, lines: &[&MetricSeries], title: &str, desc: &str) -> Html {
     let values = || lines.iter().flat_map(|line| line.thousandths.iter().flatten().copied());
     let highest = values().max().unwrap_or(0).max(1);
     let are_whole = values().all(|value| value % 1_000 == 0);

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::OutcomeWindow;
 use tribunal_results::format;
 
@@ -18,7 +18,7 @@ const STRIP: u32 = 24;
 const BARS_MAX: usize = 430;
 
 /// The bars in a plot of `height` that begins at `y`, with or without a vertical axis.
-pub(super) fn stacked_bars(run: Run<'_>, y: u32, height: u32, has_axis: bool) -> Markup {
+pub(super) fn stacked_bars(run: Run<'_>, y: u32, height: u32, has_axis: bool) -> Html {
     let windows = merge(&run.exhibit.outcomes);
     let merged = run.exhibit.outcomes.len().div_ceil(BARS_MAX).max(1) as u64;
     let length = run.exhibit.window_ns.saturating_mul(merged);
@@ -51,7 +51,7 @@ pub(super) fn stacked_bars(run: Run<'_>, y: u32, height: u32, has_axis: bool) ->
 }
 
 /// The panel.
-pub(crate) fn outcomes(run: Run<'_>, desc: &str) -> Markup {
+pub(crate) fn outcomes(run: Run<'_>, desc: &str) -> Html {
     let strip = f64::from(TOP + BARS + 10);
     let content = html! {
         (stacked_bars(run, TOP, BARS, true))

@@ -1,6 +1,6 @@
 //! One run at a glance: faults, writes, outages, losses and consumers on one time axis.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Harm, LagWindow};
 use tribunal_results::format;
 
@@ -14,10 +14,10 @@ const LANE: u32 = 22;
 const WRITES: u32 = 44;
 
 /// Draws a lane from this height downward.
-type Lane = fn(Run<'_>, u32) -> Option<Markup>;
+type Lane = fn(Run<'_>, u32) -> Option<Html>;
 
 /// The panel. A lane in which nothing happened is left out.
-pub(crate) fn overview(run: Run<'_>, desc: &str) -> Markup {
+pub(crate) fn overview(run: Run<'_>, desc: &str) -> Html {
     // Nothing happens before the load.
     let load = run.exhibit.phases.get(1).map_or(0, |phase| phase.start_ns).min(run.scale.t1_ns - 1);
     let run = Run { scale: TimeScale::new(load, run.scale.t1_ns), ..run };
@@ -40,13 +40,13 @@ pub(crate) fn overview(run: Run<'_>, desc: &str) -> Markup {
     time_panel(run, "overview", "Summary of the run over time", desc, (y - TOP).max(1), &content)
 }
 
-fn bar(run: Run<'_>, class: &str, (start_ns, end_ns): (u64, u64), y: u32) -> Markup {
+fn bar(run: Run<'_>, class: &str, (start_ns, end_ns): (u64, u64), y: u32) -> Html {
     let (from, to) = (run.scale.x(start_ns), run.scale.x(end_ns));
     html! { rect class=(class) x=(num(from)) y=(y + 3) width=(num((to - from).max(2.0))) height="12" {} }
 }
 
 /// A name stands above its fault where there is room.
-fn faults(run: Run<'_>, y: u32) -> Option<Markup> {
+fn faults(run: Run<'_>, y: u32) -> Option<Html> {
     let mut free = f64::from(LEFT);
     let mut drawn = Vec::new();
     for fault in run.faults() {
@@ -66,11 +66,11 @@ fn faults(run: Run<'_>, y: u32) -> Option<Markup> {
     (!drawn.is_empty()).then(|| html! { @for fault in drawn { (fault) } })
 }
 
-fn writes(run: Run<'_>, y: u32) -> Option<Markup> {
+fn writes(run: Run<'_>, y: u32) -> Option<Html> {
     (!run.exhibit.outcomes.is_empty()).then(|| stacked_bars(run, y + 2, WRITES, false))
 }
 
-fn outages(run: Run<'_>, y: u32) -> Option<Markup> {
+fn outages(run: Run<'_>, y: u32) -> Option<Html> {
     let outages = run.outages();
     (!outages.is_empty()).then(|| {
         html! {
@@ -81,7 +81,7 @@ fn outages(run: Run<'_>, y: u32) -> Option<Markup> {
 }
 
 /// The mark is at the first step that harms a record.
-fn harm(run: Run<'_>, y: u32) -> Option<Markup> {
+fn harm(run: Run<'_>, y: u32) -> Option<Html> {
     let first = run.exhibit.playback.steps.iter().find(|step| step.so_far != Harm::default())?;
     let (x, harm) = (run.scale.x(first.at_ns), run.exhibit.impact.harm());
     let (class, mark) = if harm.is_of_data() { ("lost-text", "▲") } else { ("", "△") };
@@ -94,7 +94,7 @@ fn harm(run: Run<'_>, y: u32) -> Option<Markup> {
     })
 }
 
-fn rebalances(run: Run<'_>, y: u32) -> Option<Markup> {
+fn rebalances(run: Run<'_>, y: u32) -> Option<Html> {
     let all = run.exhibit.groups.iter().flat_map(|group| &group.rebalances);
     let mut all = all.filter(|band| band.end_ns > run.scale.t0_ns).peekable();
     all.peek()?;
@@ -102,7 +102,7 @@ fn rebalances(run: Run<'_>, y: u32) -> Option<Markup> {
 }
 
 /// Of the consumer group that was furthest behind.
-fn lag(run: Run<'_>, y: u32) -> Option<Markup> {
+fn lag(run: Run<'_>, y: u32) -> Option<Html> {
     let tracks =
         run.exhibit.lag.iter().filter(|track| run.exhibit.groups.iter().any(|one| one.group == track.group));
     let peaks = tracks.filter_map(|track| Some((track, track.max?)));

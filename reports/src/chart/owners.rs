@@ -1,6 +1,6 @@
 //! Swimlanes of a consumer group: its rebalances, and one lane for each partition with its owners.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{GroupTrack, OwnerInterval};
 
 use super::Run;
@@ -14,7 +14,7 @@ const STRIP: u32 = 16;
 const GAP: u32 = 6;
 
 /// Rebalances, and who owned which partition when.
-pub(crate) fn owner_lanes(run: Run<'_>, number: usize, track: &GroupTrack, desc: &str) -> Markup {
+pub(crate) fn owner_lanes(run: Run<'_>, number: usize, track: &GroupTrack, desc: &str) -> Html {
     let lanes = track.partitions.len().min(OWNER_LANES_MAX);
     let row: u32 = if lanes > 16 { 14 } else { 22 };
     let lanes_top = TOP + STRIP + GAP;
@@ -37,7 +37,7 @@ pub(crate) fn owner_lanes(run: Run<'_>, number: usize, track: &GroupTrack, desc:
 }
 
 /// The owners of a partition, and on top of them the zombies: while one works on, somebody else may own the partition.
-fn lane_of_owners(run: Run<'_>, track: &GroupTrack, owners: &[OwnerInterval], y: u32, height: u32) -> Markup {
+fn lane_of_owners(run: Run<'_>, track: &GroupTrack, owners: &[OwnerInterval], y: u32, height: u32) -> Html {
     html! {
         @for owner in owners { (owner_bar(run, track, owner, owners, y, height)) }
         @for owner in owners { (zombie_bar(run, owner, y, height)) }
@@ -60,7 +60,7 @@ fn owner_bar(
     all: &[OwnerInterval],
     y: u32,
     height: u32,
-) -> Markup {
+) -> Html {
     let from = run.scale.x(owner.start_ns);
     let to = zombie(run, owner).map_or(run.scale.x(owner.end_ns), |(at, _)| at);
     let over = all.iter().filter_map(|other| zombie(run, other)).filter(|(at, end)| *at < to && *end > from);
@@ -78,7 +78,7 @@ fn owner_bar(
 }
 
 /// The time in which an owner works on without being one: hatched, and half as high as an owner's bar.
-fn zombie_bar(run: Run<'_>, owner: &OwnerInterval, y: u32, height: u32) -> Markup {
+fn zombie_bar(run: Run<'_>, owner: &OwnerInterval, y: u32, height: u32) -> Html {
     let (top, half) = (y + height - height / 2, height / 2);
     html! {
         @if let Some((from, to)) = zombie(run, owner) {

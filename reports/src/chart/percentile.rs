@@ -1,6 +1,6 @@
 //! The whole distribution of each variant, on an axis of nines.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Curve, Variant};
 use tribunal_results::format;
 
@@ -17,7 +17,7 @@ const LINES_MAX: usize = 8;
 const SAMPLES_ABOVE_MIN: u64 = 10;
 
 /// The chart; `None` if no variant has a distribution.
-pub(crate) fn percentiles(variants: &[Variant]) -> Option<Markup> {
+pub(crate) fn percentiles(variants: &[Variant]) -> Option<Html> {
     let shown: Vec<&Variant> = variants
         .iter()
         .filter(|variant| !line(&variant.figures.latency.curve).is_empty())

@@ -1,6 +1,6 @@
 //! Quantities that jump: size of the ISR, consumer lag.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{IsrTrack, LagTrack, LagWindow};
 use tribunal_results::format;
 
@@ -14,7 +14,7 @@ const HEIGHT: u32 = 84;
 const POINTS_MAX: usize = 900;
 
 /// ISR size against `min.insync.replicas`; shaded where it is below.
-pub(crate) fn isr(run: Run<'_>, number: usize, track: &IsrTrack, desc: &str) -> Markup {
+pub(crate) fn isr(run: Run<'_>, number: usize, track: &IsrTrack, desc: &str) -> Html {
     let top = u64::from(track.replicas).max(u64::from(track.min_insync_replicas)).max(1);
     let labels = round_step(top.div_ceil(5));
     let y = |size: u64| level(size, top);
@@ -45,13 +45,13 @@ pub(crate) fn isr(run: Run<'_>, number: usize, track: &IsrTrack, desc: &str) -> 
 }
 
 /// Lag in records.
-pub(crate) fn lag_records(run: Run<'_>, number: usize, track: &LagTrack, desc: &str) -> Markup {
+pub(crate) fn lag_records(run: Run<'_>, number: usize, track: &LagTrack, desc: &str) -> Html {
     let title = format!("Lag of {} in records over time", track.group);
     lag(run, &format!("lag-{number}-records"), &title, desc, track, |window| window.records, format::count)
 }
 
 /// Age of the oldest unread record.
-pub(crate) fn lag_age(run: Run<'_>, number: usize, track: &LagTrack, desc: &str) -> Markup {
+pub(crate) fn lag_age(run: Run<'_>, number: usize, track: &LagTrack, desc: &str) -> Html {
     let title = format!("Age of the oldest record {} has not read, over time", track.group);
     lag(run, &format!("lag-{number}-age"), &title, desc, track, |window| window.age_ns, format::tick)
 }
@@ -64,7 +64,7 @@ fn lag(
     track: &LagTrack,
     pick: fn(&LagWindow) -> u64,
     print: fn(u64) -> String,
-) -> Markup {
+) -> Html {
     let merged = track.windows.len().div_ceil(POINTS_MAX).max(1);
     let points: Vec<(u64, u64)> = track
         .windows

@@ -1,6 +1,6 @@
 //! The whole cluster over time: a lane for each partition, topic or client, darker where more of it is stopped.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::StopLane;
 
 use super::Run;
@@ -10,7 +10,7 @@ use super::time_scale::{LEFT, RIGHT};
 const LANE: u32 = 15;
 
 /// The panel.
-pub(crate) fn stops(run: Run<'_>, desc: &str) -> Markup {
+pub(crate) fn stops(run: Run<'_>, desc: &str) -> Html {
     let lanes = &run.exhibit.stops;
     let content = html! {
         @for (y, lane) in (TOP..).step_by(LANE as usize).zip(lanes) {
@@ -24,7 +24,7 @@ pub(crate) fn stops(run: Run<'_>, desc: &str) -> Markup {
 }
 
 /// One shade for each quarter of the lane that is stopped.
-pub(super) fn cells(run: Run<'_>, lane: &StopLane, y: u32, height: u32) -> Markup {
+pub(super) fn cells(run: Run<'_>, lane: &StopLane, y: u32, height: u32) -> Html {
     let ends = lane.steps.iter().skip(1).map(|(at, _)| *at).chain([run.scale.t1_ns]);
     html! {
         @for ((start, stopped), end) in lane.steps.iter().zip(ends).filter(|((_, stopped), _)| *stopped > 0) {

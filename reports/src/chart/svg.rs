@@ -1,6 +1,6 @@
 //! The shell of a drawing: size, name, description, and for panels over time the scale, the grid and the faults.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use tribunal_results::artifact::FaultBand;
 use tribunal_results::format;
 
@@ -65,7 +65,7 @@ pub(super) struct Drawing<'a> {
 
 impl Drawing<'_> {
     /// The element.
-    pub(super) fn markup(&self, content: &Markup) -> Markup {
+    pub(super) fn markup(&self, content: &Html) -> Html {
         let (width, height) = self.size;
         html! {
             svg id=(self.id) class=(self.class) viewBox=(format!("0 0 {width} {height}")) role="img"
@@ -85,8 +85,8 @@ pub(super) fn time_panel(
     title: &str,
     desc: &str,
     height: u32,
-    content: &Markup,
-) -> Markup {
+    content: &Html,
+) -> Html {
     let full = TOP + height + AXIS;
     let inside = html! {
         (tints(run.scale, run.faults(), f64::from(TOP), f64::from(TOP + height), 1.0))
@@ -105,8 +105,8 @@ pub(super) fn panel_shell(
     title: &str,
     desc: &str,
     (height, zoom): (u32, u32),
-    content: &Markup,
-) -> Markup {
+    content: &Html,
+) -> Html {
     let class = if zoom == 2 { "wide double" } else { "wide" };
     html! {
         svg id=(id) class=(class) viewBox=(format!("0 0 {} {}", WIDTH * zoom, height * zoom)) role="img"
@@ -121,7 +121,7 @@ pub(super) fn panel_shell(
 
 /// The time of each fault, tinted through the panel, with a hairline at its start and end. Many faults, or several that
 /// cover most of the time, get only a strip at the top.
-pub(super) fn tints(scale: TimeScale, faults: &[FaultBand], top: f64, bottom: f64, zoom: f64) -> Markup {
+pub(super) fn tints(scale: TimeScale, faults: &[FaultBand], top: f64, bottom: f64, zoom: f64) -> Html {
     let mut spans: Vec<(f64, f64)> = Vec::new();
     for fault in faults {
         let (start, end) = (scale.x(fault.start_ns), scale.x(fault.end_ns.max(fault.start_ns)));
@@ -149,7 +149,7 @@ pub(super) fn tints(scale: TimeScale, faults: &[FaultBand], top: f64, bottom: f6
     }
 }
 
-fn time_grid(scale: TimeScale, bottom: u32) -> Markup {
+fn time_grid(scale: TimeScale, bottom: u32) -> Html {
     let mut path = String::new();
     for at in scale.ticks() {
         path.push_str(&format!("M{} {TOP}V{bottom}", num(scale.x(at))));
@@ -157,7 +157,7 @@ fn time_grid(scale: TimeScale, bottom: u32) -> Markup {
     html! { path.grid d=(path) {} }
 }
 
-fn time_axis(scale: TimeScale, bottom: u32) -> Markup {
+fn time_axis(scale: TimeScale, bottom: u32) -> Html {
     html! {
         path.axis d=(format!("M{LEFT} {bottom}H{RIGHT}")) {}
         @for at in scale.ticks() {
@@ -167,7 +167,7 @@ fn time_axis(scale: TimeScale, bottom: u32) -> Markup {
 }
 
 /// A label left of the plot.
-pub(super) fn left_label(text: &str, y: f64) -> Markup {
+pub(super) fn left_label(text: &str, y: f64) -> Html {
     html! { text x=(LEFT - 8) y=(num(y)) text-anchor="end" { (left_label_text(text)) } }
 }
 
@@ -177,6 +177,6 @@ pub(super) fn left_label_text(text: &str) -> String {
 }
 
 /// Markup that another writer has made; only for text of ours.
-pub(super) fn raw(text: String) -> Markup {
-    PreEscaped(text)
+pub(super) fn raw(text: String) -> Html {
+    Html::from_already_escaped(text)
 }

@@ -1,12 +1,12 @@
 //! The user's alert rules beside what the faults did.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{AlertTrial, FindingKind, RuleStatus};
 
 use super::parts::{self, words};
 
 /// For the first screen: how often each kind of finding was made, the most serious first.
-pub(super) fn summary(trial: &AlertTrial) -> Markup {
+pub(super) fn summary(trial: &AlertTrial) -> Html {
     let mut kinds: Vec<FindingKind> = trial.findings.iter().map(|finding| finding.kind).collect();
     kinds.sort_unstable();
     let untested = trial.rules.iter().filter(|rule| rule.status == RuleStatus::NotTested).count();
@@ -23,7 +23,7 @@ pub(super) fn summary(trial: &AlertTrial) -> Markup {
 }
 
 /// The findings, then the rules.
-pub(super) fn section(trial: &AlertTrial) -> Markup {
+pub(super) fn section(trial: &AlertTrial) -> Html {
     let has_variants = trial.findings.iter().any(|finding| !finding.variant.is_empty());
     let findings = html! {
         tbody {

@@ -1,6 +1,6 @@
 //! The page of `tribunal try`.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::application::{ApplicationTrial, Progress, Verdict};
 use tribunal_results::format;
 
@@ -10,7 +10,7 @@ use crate::chart::{instance_lanes, line_swatch, progress};
 
 const PARTITIONS_MAX: usize = 32;
 
-fn verdict(verdict: Verdict) -> Markup {
+fn verdict(verdict: Verdict) -> Html {
     html! { span class=(format!("outcome {}", class(verdict.outcome()))) { (verdict.outcome().glyph()) " " (verdict.word()) } }
 }
 

@@ -1,6 +1,6 @@
 //! What was measured on a real cluster: rates and latencies, the search for a rate, leader changes and hooks.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Bench, BenchRun, RateSearch, RateStep};
 use tribunal_results::{LoadCurve, LoadPoint, LoadTest, TextTable, beside, format};
 
@@ -11,7 +11,7 @@ use crate::chart::{self, LoadChart};
 const CHANGES_MAX: usize = 1_000;
 
 /// What follows the verdict.
-pub(super) fn summary(bench: &Bench) -> Markup {
+pub(super) fn summary(bench: &Bench) -> Html {
     html! {
         section aria-label="Rate and latency" {
             (table("Rate and latency of each run, measured from the scheduled send time", &bench.table()))
@@ -24,7 +24,7 @@ pub(super) fn summary(bench: &Bench) -> Markup {
 }
 
 /// The rest.
-pub(super) fn section(bench: &Bench) -> Markup {
+pub(super) fn section(bench: &Bench) -> Html {
     html! {
         section aria-labelledby="measurement" {
             h2 id="measurement" { "Measurement" }
@@ -52,7 +52,7 @@ pub(super) fn section(bench: &Bench) -> Markup {
     }
 }
 
-pub(super) fn table(caption: &str, table: &TextTable) -> Markup {
+pub(super) fn table(caption: &str, table: &TextTable) -> Html {
     let column = |(place, name): (usize, &&'static str)| if place == 0 { words(name) } else { numbers(name) };
     let body = html! {
         tbody {
@@ -69,7 +69,7 @@ pub(super) fn table(caption: &str, table: &TextTable) -> Markup {
     )
 }
 
-fn details(run: &BenchRun) -> Markup {
+fn details(run: &BenchRun) -> Html {
     let mut changes = run.leader_table();
     changes.rows.truncate(CHANGES_MAX);
     html! {
@@ -94,7 +94,7 @@ fn details(run: &BenchRun) -> Markup {
 }
 
 /// The curve of latency against rate, and its figures.
-pub(super) fn steps(index: usize, search: &RateSearch) -> Markup {
+pub(super) fn steps(index: usize, search: &RateSearch) -> Html {
     let point = |step: &RateStep| LoadPoint {
         offered: step.requested_per_second.max(1),
         carried: step.achieved_per_second,

@@ -1,6 +1,6 @@
 //! All seeds: who was hit, what they have in common, and what a zero proves.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Campaign, CampaignRow, Outcome, RunArtifact};
 use tribunal_results::format;
 
@@ -8,7 +8,7 @@ use super::parts::{self, Figure, numbers, words};
 use crate::chart;
 
 /// Heat map, table per variant, signatures.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let campaign = &artifact.campaign;
     html! {
         section.closed aria-labelledby="campaign" {
@@ -31,7 +31,7 @@ fn affected(row: &CampaignRow) -> u64 {
     row.outcomes.iter().filter(hit).count() as u64
 }
 
-fn figure(campaign: &Campaign) -> Markup {
+fn figure(campaign: &Campaign) -> Html {
     let says: Vec<String> = campaign.rows.iter().map(|row| sentence(campaign, row)).collect();
     let says = says.join(" ");
     Figure {
@@ -69,7 +69,7 @@ fn sentence(campaign: &Campaign, row: &CampaignRow) -> String {
     }
 }
 
-fn rows(campaign: &Campaign) -> Markup {
+fn rows(campaign: &Campaign) -> Html {
     let outcomes = [Outcome::Broken, Outcome::NotTested, Outcome::Allowed, Outcome::Held];
     let mut columns = vec![words("Variant")];
     columns.extend(outcomes.iter().map(|outcome| numbers(outcome.word())));
@@ -112,7 +112,7 @@ fn first_seeds(campaign: &Campaign, row: &CampaignRow) -> String {
     }
 }
 
-fn signatures(campaign: &Campaign) -> Markup {
+fn signatures(campaign: &Campaign) -> Html {
     let columns =
         [words("Pattern"), words("Variant"), numbers("Runs"), numbers("First seed"), words("Replay")];
     let body = html! {

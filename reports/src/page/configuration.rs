@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{RunArtifact, Setting, Warning};
 
 use super::parts::{self, words};
 
 /// Both tables, and the settings as a properties text.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let (changed, defaults): (Vec<&Setting>, Vec<&Setting>) =
         artifact.configuration.iter().partition(|setting| setting.changed);
     html! {
@@ -34,7 +34,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
     }
 }
 
-fn table(caption: &str, settings: &[&Setting], artifact: &RunArtifact) -> Markup {
+fn table(caption: &str, settings: &[&Setting], artifact: &RunArtifact) -> Html {
     let mut named = BTreeSet::new();
     let body = html! {
         tbody {
@@ -49,7 +49,7 @@ fn table(caption: &str, settings: &[&Setting], artifact: &RunArtifact) -> Markup
     parts::table("", caption, &columns, &body)
 }
 
-fn row(setting: &Setting, warnings: &[Warning]) -> Markup {
+fn row(setting: &Setting, warnings: &[Warning]) -> Html {
     let advice: Vec<&Warning> =
         warnings.iter().filter(|warning| warning.setting.as_deref() == Some(setting.name.as_str())).collect();
     html! {
@@ -70,7 +70,7 @@ fn row(setting: &Setting, warnings: &[Warning]) -> Markup {
 }
 
 /// What somebody set, one section per scope, as Kafka's tools read it.
-fn properties(settings: &[&Setting]) -> Markup {
+fn properties(settings: &[&Setting]) -> Html {
     let mut text = String::new();
     let mut scope = String::new();
     for setting in settings {

@@ -1,17 +1,17 @@
 //! How far each connector had come, on the axis of a run's timeline.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{CaptureTrack, Exhibit};
 use tribunal_results::format;
 
 use crate::chart::{self, CAPTURE_LINES, Run};
 
 /// A panel for each connector.
-pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Html {
     html! { @for (number, track) in exhibit.metrics.connectors.iter().enumerate() { (panel(run, number, track)) } }
 }
 
-fn panel(run: Run<'_>, number: usize, track: &CaptureTrack) -> Markup {
+fn panel(run: Run<'_>, number: usize, track: &CaptureTrack) -> Html {
     let committed = track.points.last().map_or(0, |point| point.committed);
     let says = format!(
         "{}. If the worker dies, those between captured and stored are written again. The database keeps its log for those above \

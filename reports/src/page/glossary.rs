@@ -1,10 +1,10 @@
 //! The glossary at the end of the page.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::glossary::WORDS;
 
 /// The list.
-pub(super) fn section() -> Markup {
+pub(super) fn section() -> Html {
     html! {
         section.closed aria-labelledby="glossary" {
             details {

@@ -1,6 +1,6 @@
 //! Consumer groups: what rebalances cost in each variant, and the lanes of one run.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{GroupFigures, GroupTrack, RebalanceBand, RunArtifact, Variant};
 use tribunal_results::format;
 use tribunal_results::group_figures::{GROUP_FIGURES, GroupFigure};
@@ -21,7 +21,7 @@ pub(super) fn any(artifact: &RunArtifact) -> bool {
 }
 
 /// The figures of every group, variants side by side.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let mut names: Vec<&str> = Vec::new();
     for group in artifact.variants.iter().flat_map(|variant| &variant.figures.groups) {
         if !names.contains(&group.group.as_str()) {
@@ -57,7 +57,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
     }
 }
 
-fn group(artifact: &RunArtifact, name: &str) -> Markup {
+fn group(artifact: &RunArtifact, name: &str) -> Html {
     html! {
         h3 { "Group " code { (name) } }
         @for some in artifact.variants.chunks(VARIANTS_MAX) { (table(some, name, "untitled", &|figure| figure.leads && figure.applies_to(artifact))) }
@@ -69,7 +69,7 @@ fn group(artifact: &RunArtifact, name: &str) -> Markup {
 }
 
 /// The figures of one group that `picked` chooses.
-fn table(variants: &[Variant], name: &str, class: &str, picked: &dyn Fn(&GroupFigure) -> bool) -> Markup {
+fn table(variants: &[Variant], name: &str, class: &str, picked: &dyn Fn(&GroupFigure) -> bool) -> Html {
     let groups: Vec<Option<&GroupFigures>> = variants
         .iter()
         .map(|variant| variant.figures.groups.iter().find(|group| group.group == name))
@@ -121,7 +121,7 @@ fn rebalances(bands: &[RebalanceBand]) -> String {
 }
 
 /// The lanes of one group in the run that is shown.
-pub(super) fn panel(run: Run<'_>, number: usize, track: &GroupTrack) -> Markup {
+pub(super) fn panel(run: Run<'_>, number: usize, track: &GroupTrack) -> Html {
     let zombies = track.partitions.iter().flat_map(|lane| &lane.owners);
     let zombies = zombies.filter(|owner| owner.zombie_from_ns.is_some()).count() as u64;
     let mut says = rebalances(&track.rebalances);
@@ -152,7 +152,7 @@ pub(super) fn panel(run: Run<'_>, number: usize, track: &GroupTrack) -> Markup {
     .panel()
 }
 
-fn owners(track: &GroupTrack) -> Markup {
+fn owners(track: &GroupTrack) -> Html {
     let rows = track.partitions.iter().flat_map(|lane| lane.owners.iter().map(move |owner| (lane, owner)));
     let body = html! {
         tbody {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Guarantee, GuaranteeVerdict, Outcome, RunArtifact, Variant};
 use tribunal_results::format;
 
@@ -11,7 +11,7 @@ use super::parts::{self, words};
 use super::variants::VARIANTS_AS_ROWS_MIN;
 
 /// The table.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let mut rows: Vec<(Outcome, &Guarantee)> =
         artifact.guarantees.iter().map(|guarantee| (worst(artifact, guarantee), guarantee)).collect();
     rows.sort_by_key(|(outcome, _)| *outcome);
@@ -56,7 +56,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
     }
 }
 
-fn table(artifact: &RunArtifact, caption: &str, rows: &[(Outcome, &Guarantee)]) -> Markup {
+fn table(artifact: &RunArtifact, caption: &str, rows: &[(Outcome, &Guarantee)]) -> Html {
     let together = artifact.variants.len() >= VARIANTS_AS_ROWS_MIN;
     let mut columns = vec![words("Guarantee")];
     if together {
@@ -99,7 +99,7 @@ fn worst(artifact: &RunArtifact, guarantee: &Guarantee) -> Outcome {
 type Answer<'a> = (Outcome, Option<&'a str>);
 
 /// Each answer once, the worst first, with its variants.
-fn answers(artifact: &RunArtifact, guarantee: &Guarantee) -> Markup {
+fn answers(artifact: &RunArtifact, guarantee: &Guarantee) -> Html {
     let mut answers: BTreeMap<Answer<'_>, Vec<(&Variant, Option<&GuaranteeVerdict>)>> = BTreeMap::new();
     for variant in &artifact.variants {
         let verdict = verdict_of(variant, guarantee);
@@ -170,7 +170,7 @@ fn number(verdict: &GuaranteeVerdict, variant: &Variant) -> String {
 }
 
 /// Outcome and its number.
-fn cell(verdict: Option<&GuaranteeVerdict>, variant: &Variant) -> Markup {
+fn cell(verdict: Option<&GuaranteeVerdict>, variant: &Variant) -> Html {
     let Some(verdict) = verdict else { return parts::outcome(Outcome::NotTested) };
     html! {
         (parts::outcome(verdict.outcome))
@@ -186,7 +186,7 @@ fn cell(verdict: Option<&GuaranteeVerdict>, variant: &Variant) -> Markup {
 }
 
 /// Definition, what was checked, and examples.
-fn details(artifact: &RunArtifact, guarantee: &Guarantee) -> Markup {
+fn details(artifact: &RunArtifact, guarantee: &Guarantee) -> Html {
     html! {
         details {
             summary { "What it means, what was checked, examples" }
@@ -202,7 +202,7 @@ fn details(artifact: &RunArtifact, guarantee: &Guarantee) -> Markup {
     }
 }
 
-fn per_variant(variant: &Variant, verdict: &GuaranteeVerdict) -> Markup {
+fn per_variant(variant: &Variant, verdict: &GuaranteeVerdict) -> Html {
     html! {
         h3 { (parts::variant_name(variant)) ": " (parts::outcome(verdict.outcome)) }
         p {

@@ -1,6 +1,6 @@
 //! The account of impact: what every client went through, and how far each fault reached.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Account, ClientImpact, RunArtifact, Variant};
 use tribunal_results::format;
 
@@ -10,7 +10,7 @@ use super::parts::{self, numbers, words};
 const CLIENTS_MAX: usize = 8;
 
 /// One table of the clients of all variants, and a closed one of the faults.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let variants = &artifact.variants;
     html! {
         @if !variants.is_empty() {
@@ -46,7 +46,7 @@ fn rows(account: &Account) -> Vec<(String, Account)> {
     rows
 }
 
-fn clients(variants: &[Variant]) -> Markup {
+fn clients(variants: &[Variant]) -> Html {
     let accounts = || variants.iter().map(|variant| &variant.figures.impact.whole);
     // That nothing was lost or repeated is news. The other counts have a column if they happened.
     let counts = |account: &Account| {
@@ -88,7 +88,7 @@ fn clients(variants: &[Variant]) -> Markup {
     parts::table("figures impact untitled", "What each client went through", &columns, &body)
 }
 
-fn faults(variants: &[Variant]) -> Markup {
+fn faults(variants: &[Variant]) -> Html {
     let body = html! {
         @for variant in variants {
             tbody {

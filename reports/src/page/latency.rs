@@ -1,6 +1,6 @@
 //! Latency: the whole distribution, its percentiles with their sample counts, inside and outside faults.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Latency, Percentiles, RunArtifact, Variant};
 use tribunal_results::format;
 
@@ -11,7 +11,7 @@ use crate::chart;
 pub(crate) const SAMPLES_ABOVE_MIN: u64 = 10;
 
 /// Curves, sentence and table.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let measured = artifact.variants.iter().any(|variant| variant.figures.latency.all.samples > 0);
     html! {
         section.closed aria-labelledby="latency" {
@@ -32,7 +32,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
     }
 }
 
-fn curves(artifact: &RunArtifact, drawing: Markup) -> Markup {
+fn curves(artifact: &RunArtifact, drawing: Html) -> Html {
     let says = chart::percentiles_sentence(&artifact.variants);
     Figure {
         title: "Produce latency by percentile",
@@ -50,7 +50,7 @@ fn curves(artifact: &RunArtifact, drawing: Markup) -> Markup {
 }
 
 /// One small latency chart per variant, all on one scale.
-fn small_multiples(artifact: &RunArtifact) -> Markup {
+fn small_multiples(artifact: &RunArtifact) -> Html {
     let charts = chart::latency_multiples(artifact);
     html! {
         @if charts.len() > 1 {
@@ -66,7 +66,7 @@ fn small_multiples(artifact: &RunArtifact) -> Markup {
 }
 
 /// Once per variant, where the two figures differ enough to mislead somebody.
-fn as_the_client_saw_it(variant: &Variant) -> Markup {
+fn as_the_client_saw_it(variant: &Variant) -> Html {
     let Latency { all, client_thread, .. } = &variant.figures.latency;
     let points = [
         ("p99", all.p99_ns, client_thread.p99_ns),
@@ -87,7 +87,7 @@ fn as_the_client_saw_it(variant: &Variant) -> Markup {
     }
 }
 
-fn table(variants: &[Variant]) -> Markup {
+fn table(variants: &[Variant]) -> Html {
     let mut columns = vec![words("Variant"), words("When")];
     columns.extend(["Samples", "p50", "p90", "p99", "p99.9", "max"].map(numbers));
     let body = html! {
@@ -104,7 +104,7 @@ fn table(variants: &[Variant]) -> Markup {
     parts::table("", "Produce latency, all runs", &columns, &body)
 }
 
-fn row(variant: &Variant, when: &str, percentiles: &Percentiles) -> Markup {
+fn row(variant: &Variant, when: &str, percentiles: &Percentiles) -> Html {
     let Percentiles { samples, p50_ns, p90_ns, p99_ns, p99_9_ns, max_ns } = *percentiles;
     html! {
         tr {

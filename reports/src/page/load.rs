@@ -1,6 +1,6 @@
 //! The page of a load test: what settings carry, and how long a write takes with them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::Outcome;
 use tribunal_results::format;
 use tribunal_results::load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
@@ -64,7 +64,7 @@ fn lines(test: &LoadTest) -> Vec<(String, Vec<&LoadCurve>)> {
 }
 
 /// How much each line carries with the best of the other settings.
-fn answer(test: &LoadTest) -> Markup {
+fn answer(test: &LoadTest) -> Html {
     let best = |curves: &[&LoadCurve]| {
         // The first of equal ones.
         let best = curves
@@ -100,7 +100,7 @@ fn label(test: &LoadTest, curve: &LoadCurve, which: std::ops::Range<usize>) -> S
     pairs.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
 }
 
-fn charts(test: &LoadTest) -> Markup {
+fn charts(test: &LoadTest) -> Html {
     let legend = lines(test);
     let mut panels: Vec<Panel<'_>> = Vec::new();
     for (place, (_, curves)) in legend.iter().enumerate() {
@@ -158,7 +158,7 @@ fn columns<'a>(test: &'a LoadTest, own: &[&'a str]) -> Vec<Column<'a>> {
     columns
 }
 
-fn settings(test: &LoadTest) -> Markup {
+fn settings(test: &LoadTest) -> Html {
     let body = html! {
         tbody {
             @for curve in &test.curves {
@@ -176,7 +176,7 @@ fn settings(test: &LoadTest) -> Markup {
     parts::table("untitled", "Results by setting", &columns(test, &["max records/s"]), &body)
 }
 
-fn every_load(test: &LoadTest) -> Markup {
+fn every_load(test: &LoadTest) -> Html {
     let body = html! {
         @for curve in &test.curves {
             tbody {
@@ -194,7 +194,7 @@ fn every_load(test: &LoadTest) -> Markup {
     parts::table("untitled", "All load levels", &columns(test, &["offered/s", "consumed/s"]), &body)
 }
 
-fn latencies(point: &LoadPoint) -> Markup {
+fn latencies(point: &LoadPoint) -> Html {
     html! {
         @for ((hundredths, _), value) in LOAD_PERCENTILES.iter().zip(point.write_ns) {
             td.number {

@@ -1,6 +1,6 @@
 //! How acknowledged records were lost: all of them by their fate, the ladder of the first, and the chains of the next.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, LossChain, Variant};
 use tribunal_results::format;
 
@@ -8,7 +8,7 @@ use super::parts::{self, Figure, numbers, words};
 use crate::chart;
 
 /// The losses of the run that is shown open.
-pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Markup {
+pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Html {
     html! {
         section aria-labelledby="loss" {
             h2 id="loss" { "Lost records: " (parts::run_name(variant, exhibit)) }
@@ -18,7 +18,7 @@ pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Mar
 }
 
 /// The steps of the player that lose records, the ladder, and the list.
-pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
+pub(super) fn body(index: usize, exhibit: &Exhibit) -> Html {
     let (losses, steps, lost) = (&exhibit.losses, &exhibit.playback.steps, exhibit.impact.harm().lost);
     let before = [0].into_iter().chain(steps.iter().map(|step| step.so_far.lost));
     let losing = steps.iter().zip(before).filter(|(step, before)| *before < step.so_far.lost);
@@ -37,7 +37,7 @@ pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
     }
 }
 
-fn first_chain(index: usize, chain: &LossChain) -> Markup {
+fn first_chain(index: usize, chain: &LossChain) -> Html {
     let says = acknowledged(chain);
     let figure = Figure {
         title: "Trace of the first lost record",
@@ -106,7 +106,7 @@ fn acknowledged(chain: &LossChain) -> String {
     }
 }
 
-fn table(chains: &[LossChain]) -> Markup {
+fn table(chains: &[LossChain]) -> Html {
     let body = html! {
         tbody {
             @for chain in chains {

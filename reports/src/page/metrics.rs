@@ -1,13 +1,13 @@
 //! Kafka's metrics of one run, on the axis of its timeline.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, MetricSeries};
 use tribunal_results::format;
 
 use crate::chart::{self, METRIC_LINES_MAX, Run};
 
 /// A closed part with a panel for each metric that was ever above zero.
-pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let all = &exhibit.metrics.series;
     let highest = |series: &MetricSeries| series.thousandths.iter().flatten().max().copied().unwrap_or(0);
     // A total says nothing that its rate does not.
@@ -29,7 +29,7 @@ pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {
     }
 }
 
-fn panel(run: Run<'_>, number: usize, combined: &MetricSeries, all: &[MetricSeries], highest: u64) -> Markup {
+fn panel(run: Run<'_>, number: usize, combined: &MetricSeries, all: &[MetricSeries], highest: u64) -> Html {
     let own: Vec<&MetricSeries> =
         all.iter().filter(|series| series.name == combined.name && !series.source.is_empty()).collect();
     let lines = if (1..=METRIC_LINES_MAX).contains(&own.len()) { own } else { vec![combined] };
@@ -39,7 +39,7 @@ fn panel(run: Run<'_>, number: usize, combined: &MetricSeries, all: &[MetricSeri
 }
 
 /// A chart of these lines, with its legend.
-pub(super) fn lines_panel(run: Run<'_>, id: &str, name: &str, lines: &[&MetricSeries], says: &str) -> Markup {
+pub(super) fn lines_panel(run: Run<'_>, id: &str, name: &str, lines: &[&MetricSeries], says: &str) -> Html {
     html! {
         figure.panel {
             figcaption {

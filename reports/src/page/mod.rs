@@ -35,7 +35,7 @@ mod verdict;
 pub use application::render_application;
 use base64::Engine as _;
 pub use load::render_load_test;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 pub use swarm::{render_finding, render_outage, render_swarm};
 use tribunal_results::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 use tribunal_results::headline::{Headline, failed_run, headline};
@@ -60,7 +60,7 @@ pub fn render(artifact: &RunArtifact) -> String {
 }
 
 /// The same, with something before the verdict.
-fn page(artifact: &RunArtifact, first: &Markup) -> String {
+fn page(artifact: &RunArtifact, first: &Html) -> String {
     let headline = headline(artifact);
     let body = html! {
         a.skip href="#main" { "Skip to the verdict" }
@@ -75,13 +75,13 @@ fn page(artifact: &RunArtifact, first: &Markup) -> String {
 }
 
 /// The script, without its comments and its indentation.
-fn script() -> Markup {
+fn script() -> Html {
     let lines = SCRIPT.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('/'));
-    html! { script { (PreEscaped(lines.collect::<Vec<_>>().join("\n"))) } }
+    html! { script { (Html::from_already_escaped(lines.collect::<Vec<_>>().join("\n"))) } }
 }
 
 /// The document around a page: it loads nothing.
-fn document(title: &str, icon: &str, body: &Markup) -> String {
+fn document(title: &str, icon: &str, body: &Html) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -93,7 +93,7 @@ fn document(title: &str, icon: &str, body: &Markup) -> String {
                 meta name="referrer" content="no-referrer";
                 title { (title) }
                 link rel="icon" href=(icon);
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body { (body) }
         }
@@ -129,14 +129,14 @@ pub fn favicon(outcome: Outcome) -> String {
     format!("data:image/svg+xml;base64,{}", base64::engine::general_purpose::STANDARD.encode(icon))
 }
 
-fn masthead(artifact: &RunArtifact) -> Markup {
+fn masthead(artifact: &RunArtifact) -> Html {
     html! {
         h1 { (artifact.scenario.name) }
         p.product { "Tribunal" span.muted { " run " code { (artifact.run.id) } } }
     }
 }
 
-fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
+fn sections(artifact: &RunArtifact, headline: &Headline) -> Html {
     let shown = principal(artifact, headline);
     html! {
         (settings_read::summary(artifact))
@@ -192,7 +192,7 @@ fn principal<'a>(artifact: &'a RunArtifact, headline: &Headline) -> Option<Shown
 }
 
 /// Tabs: a shown run of each variant. That of `open` is on the page, links open the others.
-fn runs(artifact: &RunArtifact, open: usize) -> Markup {
+fn runs(artifact: &RunArtifact, open: usize) -> Html {
     let shown = artifact.variants.iter().enumerate().filter(|(_, variant)| variant.exhibit.is_some());
     let shown: Vec<(usize, &Variant)> = shown.collect();
     html! {
@@ -227,7 +227,7 @@ fn lossy<'a>(artifact: &'a RunArtifact, shown: Option<Shown<'a>>) -> Option<Show
 }
 
 /// The runs of the other variants, closed: same panels, same scale.
-fn other_runs(artifact: &RunArtifact, open: Option<Shown<'_>>, lossy: Option<Shown<'_>>) -> Markup {
+fn other_runs(artifact: &RunArtifact, open: Option<Shown<'_>>, lossy: Option<Shown<'_>>) -> Html {
     let open = open.map(|(index, ..)| index);
     let lossy = lossy.map(|(index, ..)| index);
     let others: Vec<Shown<'_>> = artifact
@@ -260,7 +260,7 @@ fn other_runs(artifact: &RunArtifact, open: Option<Shown<'_>>, lossy: Option<Sho
     }
 }
 
-fn contents(artifact: &RunArtifact, shown: Option<Shown<'_>>) -> Markup {
+fn contents(artifact: &RunArtifact, shown: Option<Shown<'_>>) -> Html {
     html! {
         nav.contents aria-label="Sections" {
             ul {
@@ -287,7 +287,7 @@ fn contents(artifact: &RunArtifact, shown: Option<Shown<'_>>) -> Markup {
     }
 }
 
-fn footer(artifact: &RunArtifact) -> Markup {
+fn footer(artifact: &RunArtifact) -> Html {
     let run = &artifact.run;
     if artifact.bench.is_some() {
         return html! {
@@ -310,6 +310,6 @@ fn footer(artifact: &RunArtifact) -> Markup {
 }
 
 /// The artifact, for whoever wants to run it again. The opening must stay as `embed` reads it.
-fn embedded(artifact: &RunArtifact) -> Markup {
-    html! { script type=(embed::MEDIA_TYPE) id="artifact" { (PreEscaped(embed::pack(artifact))) } }
+fn embedded(artifact: &RunArtifact) -> Html {
+    html! { script type=(embed::MEDIA_TYPE) id="artifact" { (Html::from_already_escaped(embed::pack(artifact))) } }
 }

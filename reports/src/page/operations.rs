@@ -1,6 +1,6 @@
 //! Rolling restarts and reassignments: how long each took, what it moved, and the latency meanwhile.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::RunArtifact;
 use tribunal_results::operations;
 
@@ -8,7 +8,7 @@ pub(super) fn any(artifact: &RunArtifact) -> bool {
     operations::table(artifact).is_some()
 }
 
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     html! {
         @if any(artifact) {
             section aria-labelledby="operations" {

@@ -1,6 +1,6 @@
 //! The first screen below the answer: variants by faults, their latency, and one run over time.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, Percentiles, RunArtifact, Variant};
 use tribunal_results::fault_grid::FaultGrid;
 use tribunal_results::{Benchmark, format};
@@ -13,7 +13,7 @@ use crate::chart::{self, Run};
 const COLUMNS_MAX: usize = 8;
 
 /// The three parts; one without data is left out.
-pub(super) fn section(artifact: &RunArtifact, shown: Option<(usize, &Variant, &Exhibit)>) -> Markup {
+pub(super) fn section(artifact: &RunArtifact, shown: Option<(usize, &Variant, &Exhibit)>) -> Html {
     html! {
         @if !artifact.variants.is_empty() {
             section.overview aria-label="Overview" {
@@ -26,7 +26,7 @@ pub(super) fn section(artifact: &RunArtifact, shown: Option<(usize, &Variant, &E
 }
 
 /// A row for each variant, and the steps of searches.
-fn rows(artifact: &RunArtifact, benchmark: &Benchmark) -> Markup {
+fn rows(artifact: &RunArtifact, benchmark: &Benchmark) -> Html {
     let values = artifact.least.iter().flat_map(|search| &search.tried).filter(|one| !one.why.is_empty());
     let reasons: Vec<&String> = values.map(|one| &one.why).collect();
     html! {
@@ -40,7 +40,7 @@ fn rows(artifact: &RunArtifact, benchmark: &Benchmark) -> Markup {
     }
 }
 
-fn grid(artifact: &RunArtifact) -> Markup {
+fn grid(artifact: &RunArtifact) -> Html {
     let grid = FaultGrid::of(artifact);
     let has_labels = grid.rows.iter().any(|(label, _)| !label.is_empty());
     let table = |skipped: usize, names: &[String]| {
@@ -79,7 +79,7 @@ fn grid(artifact: &RunArtifact) -> Markup {
 }
 
 /// Produce latency, unless only end-to-end latency tells the variants apart.
-fn latency(artifact: &RunArtifact) -> Markup {
+fn latency(artifact: &RunArtifact) -> Html {
     let variants = &artifact.variants;
     let of = |pick: fn(&Variant) -> Option<Percentiles>| -> Vec<(&str, Percentiles)> {
         let all = variants.iter().filter_map(|variant| Some((variant.label.as_str(), pick(variant)?)));
@@ -111,7 +111,7 @@ fn latency(artifact: &RunArtifact) -> Markup {
     }
 }
 
-fn timeline(index: usize, variant: &Variant, exhibit: &Exhibit) -> Markup {
+fn timeline(index: usize, variant: &Variant, exhibit: &Exhibit) -> Html {
     let says =
         format!("{}; {}.", format::plural(exhibit.faults.len() as u64, "fault"), exhibit.impact.harm());
     html! {

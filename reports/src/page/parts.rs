@@ -1,10 +1,10 @@
 //! Small pieces that every section uses.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 
 /// Glyph and word of an outcome: never colour alone.
-pub(super) fn outcome(outcome: Outcome) -> Markup {
+pub(super) fn outcome(outcome: Outcome) -> Html {
     html! {
         span class=(format!("outcome {}", class(outcome))) {
             span.glyph aria-hidden="true" { (outcome.glyph()) } " " (outcome.word())
@@ -34,13 +34,13 @@ pub(super) fn run_name(variant: &Variant, exhibit: &Exhibit) -> String {
 }
 
 /// The number of a line of the scenario, linked if the page shows that line.
-pub(super) fn line_link(artifact: &RunArtifact, line: u32) -> Markup {
+pub(super) fn line_link(artifact: &RunArtifact, line: u32) -> Html {
     let shown = line > 0 && artifact.scenario.source.lines().nth(line as usize - 1).is_some();
     html! { @if shown { a href=(format!("#line-{line}")) { (line) } } @else { (line) } }
 }
 
 /// A box that scrolls sideways by itself, so that the page never does. Reachable with the keyboard.
-pub(super) fn scroll(label: &str, content: &Markup) -> Markup {
+pub(super) fn scroll(label: &str, content: &Html) -> Html {
     html! { div.scroll tabindex="0" role="group" aria-label=(label) { (content) } }
 }
 
@@ -65,7 +65,7 @@ pub(super) fn numbers(name: &str) -> Column<'_> {
 ///
 /// On a phone each row is a block, and every value stands below the name of its column: `style.css` takes the names from
 /// the properties `--c1`, `--c2` and so on.
-pub(super) fn table(class: &str, caption: &str, columns: &[Column<'_>], body: &Markup) -> Markup {
+pub(super) fn table(class: &str, caption: &str, columns: &[Column<'_>], body: &Html) -> Html {
     let mut names = String::new();
     for (index, column) in columns.iter().enumerate() {
         names.push_str(&format!("--c{}:{};", index + 1, css_string(column.name)));
@@ -97,7 +97,7 @@ fn css_string(text: &str) -> String {
 }
 
 /// A command with a button that copies it. The button appears only when the script runs.
-pub(super) fn command(text: &str) -> Markup {
+pub(super) fn command(text: &str) -> Html {
     html! {
         div.command {
             code { (text) }
@@ -108,12 +108,12 @@ pub(super) fn command(text: &str) -> Markup {
 
 /// The same for a command whose first argument is a file beside the page. The script makes its path absolute, so that the command
 /// works in any directory.
-pub(super) fn command_on_file(text: &str) -> Markup {
+pub(super) fn command_on_file(text: &str) -> Html {
     html! { div.on-file { (command(text)) } }
 }
 
 /// A text in which backticks enclose code.
-pub(super) fn with_code(text: &str) -> Markup {
+pub(super) fn with_code(text: &str) -> Html {
     html! { @for (place, part) in text.split('`').enumerate() { @if place % 2 == 1 { code { (part) } } @else { (part) } } }
 }
 
@@ -128,26 +128,26 @@ pub(super) struct Figure<'a> {
     /// How to read it.
     pub(super) reading: &'a str,
     /// The drawing.
-    pub(super) drawing: Markup,
+    pub(super) drawing: Html,
     /// The numbers behind it, if a table of them helps.
-    pub(super) table: Option<Markup>,
+    pub(super) table: Option<Html>,
 }
 
 impl Figure<'_> {
     /// The figure in a scrolling box.
-    pub(super) fn markup(&self) -> Markup {
+    pub(super) fn markup(&self) -> Html {
         html! {
             figure { (self.caption()) (scroll(self.title, &self.drawing)) }
         }
     }
 
     /// The figure as a panel of a block that scrolls as a whole.
-    pub(super) fn panel(&self) -> Markup {
+    pub(super) fn panel(&self) -> Html {
         html! { figure.panel { (self.caption()) (self.drawing) } }
     }
 
     /// The figure as a closed part: what it says stands there, the drawing opens on demand.
-    pub(super) fn folded(&self) -> Markup {
+    pub(super) fn folded(&self) -> Html {
         html! {
             details.folded.said {
                 summary { strong { (self.title) } " " (self.says) }
@@ -156,7 +156,7 @@ impl Figure<'_> {
         }
     }
 
-    fn caption(&self) -> Markup {
+    fn caption(&self) -> Html {
         html! {
             figcaption {
                 h3 { (self.title) }
@@ -167,7 +167,7 @@ impl Figure<'_> {
         }
     }
 
-    fn notes(&self) -> Markup {
+    fn notes(&self) -> Html {
         html! {
             div.notes {
                 @if let Some(table) = &self.table {
@@ -180,7 +180,7 @@ impl Figure<'_> {
 }
 
 /// The hatchings of the drawings, shared by all of them.
-pub(super) fn patterns() -> Markup {
+pub(super) fn patterns() -> Html {
     html! {
         svg.patterns width="0" height="0" aria-hidden="true" focusable="false" {
             title { "Fill patterns" }
@@ -196,7 +196,7 @@ pub(super) fn patterns() -> Markup {
     }
 }
 
-fn pattern(id: &str, path: &str) -> Markup {
+fn pattern(id: &str, path: &str) -> Html {
     html! {
         pattern id=(id) width="8" height="8" patternUnits="userSpaceOnUse" { path.hatch d=(path) {} }
     }

@@ -2,7 +2,7 @@
 //!
 //! All steps of all variants are in the page. `player.js` only chooses which are visible.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{
     BrokerState, Exhibit, Harm, Playback, PlaybackStep, ReplicaAtStep, RunArtifact, StepTable,
 };
@@ -16,7 +16,7 @@ const RUNS_MAX: usize = 12;
 const PARTITIONS_MAX: usize = 12;
 
 /// The player, with the run of the variant at `open` first, and then those that the `answer` names.
-pub(super) fn section(artifact: &RunArtifact, open: usize, answer: &str) -> Markup {
+pub(super) fn section(artifact: &RunArtifact, open: usize, answer: &str) -> Html {
     let all = artifact.variants.iter().enumerate();
     let mut runs: Vec<_> = all.filter_map(|(index, one)| Some((index, one, one.exhibit.as_ref()?))).collect();
     runs.retain(|(.., exhibit)| !exhibit.playback.steps.is_empty());
@@ -58,7 +58,7 @@ pub(super) fn section(artifact: &RunArtifact, open: usize, answer: &str) -> Mark
     }
 }
 
-fn steps(exhibit: &Exhibit) -> Markup {
+fn steps(exhibit: &Exhibit) -> Html {
     let playback = &exhibit.playback;
     html! {
         ol {
@@ -81,7 +81,7 @@ fn steps(exhibit: &Exhibit) -> Markup {
     }
 }
 
-fn table(StepTable { title, columns, rows }: &StepTable) -> Markup {
+fn table(StepTable { title, columns, rows }: &StepTable) -> Html {
     html! {
         div {
             table.compact {
@@ -93,7 +93,7 @@ fn table(StepTable { title, columns, rows }: &StepTable) -> Markup {
     }
 }
 
-fn partition(playback: &Playback, step: &PlaybackStep) -> Markup {
+fn partition(playback: &Playback, step: &PlaybackStep) -> Html {
     let isr: Vec<String> = step.isr.iter().map(ToString::to_string).collect();
     html! {
         div {
@@ -107,7 +107,7 @@ fn partition(playback: &Playback, step: &PlaybackStep) -> Markup {
     }
 }
 
-fn replica(step: &PlaybackStep, replica: &ReplicaAtStep) -> Markup {
+fn replica(step: &PlaybackStep, replica: &ReplicaAtStep) -> Html {
     let (class, role) = match replica.broker {
         broker if step.leader == Some(broker) => ("leads", "leader"),
         broker if step.isr.contains(&broker) => ("in-sync", "in sync"),
@@ -146,7 +146,7 @@ fn replica(step: &PlaybackStep, replica: &ReplicaAtStep) -> Markup {
     }
 }
 
-fn group(playback: &Playback, step: &PlaybackStep, before: &PlaybackStep) -> Markup {
+fn group(playback: &Playback, step: &PlaybackStep, before: &PlaybackStep) -> Html {
     html! {
         div {
             p.title {
@@ -169,7 +169,7 @@ fn group(playback: &Playback, step: &PlaybackStep, before: &PlaybackStep) -> Mar
 }
 
 /// Those that are not among `had` are emphasized.
-fn partitions(names: &[String], had: &[String]) -> Markup {
+fn partitions(names: &[String], had: &[String]) -> Html {
     html! {
         @for name in names.iter().take(PARTITIONS_MAX) { code.gained[!had.contains(name)] { (name) } " " }
         @if names.len() > PARTITIONS_MAX { span.small { "and " (names.len() - PARTITIONS_MAX) " more" } }

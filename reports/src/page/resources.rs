@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, MachineUse, MetricSeries, RunArtifact, Variant};
 use tribunal_results::resources::{Resource, percent};
 
@@ -11,7 +11,7 @@ use super::parts::{self, numbers, words};
 use crate::chart::{self, METRIC_LINES_MAX, Run};
 
 /// A folded table for each variant.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let variants: Vec<&Variant> =
         artifact.variants.iter().filter(|it| !it.figures.resources.is_empty()).collect();
     html! {
@@ -34,7 +34,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
     }
 }
 
-fn table(variant: &Variant) -> Markup {
+fn table(variant: &Variant) -> Html {
     let cell = |machine: &MachineUse, resource| match machine.is_client && resource != Resource::Processor {
         true => "–".to_owned(),
         false => percent(machine.share(resource)),
@@ -63,7 +63,7 @@ fn table(variant: &Variant) -> Markup {
 }
 
 /// A closed part with a panel for each resource.
-pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let all = &exhibit.metrics.resources;
     html! {
         @if !all.is_empty() {
@@ -75,7 +75,7 @@ pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {
     }
 }
 
-fn panel(run: Run<'_>, brokers: &[MetricSeries]) -> Markup {
+fn panel(run: Run<'_>, brokers: &[MetricSeries]) -> Html {
     let highest = |series: &MetricSeries| series.thousandths.iter().flatten().max().copied().unwrap_or(0);
     let mut lines: Vec<&MetricSeries> = brokers.iter().collect();
     let mut says =

@@ -1,6 +1,6 @@
 //! What was read from the user's settings files, and what was left out.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::RunArtifact;
 
 use super::parts::{self, words};
@@ -9,7 +9,7 @@ use super::parts::{self, words};
 const SUMMARY_MAX: usize = 330;
 
 /// The settings that were tried, for the top of the page: those that differ from Kafka's defaults first.
-pub(super) fn summary(artifact: &RunArtifact) -> Markup {
+pub(super) fn summary(artifact: &RunArtifact) -> Html {
     let mut settings: Vec<_> = artifact.settings_from_files().collect();
     let count = settings.len();
     settings.sort_by_key(|setting| setting.default.as_ref() == Some(&setting.value));
@@ -36,7 +36,7 @@ pub(super) fn summary(artifact: &RunArtifact) -> Markup {
 }
 
 /// Nothing if the scenario names no settings file.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let settings: Vec<_> = artifact.settings_from_files().collect();
     let warnings: Vec<_> = artifact.settings_left_out().collect();
     let body = html! {

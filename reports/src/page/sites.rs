@@ -1,17 +1,17 @@
 //! What would be lost with each site, on the axis of a run's timeline.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, ExposureTrack};
 use tribunal_results::format;
 
 use crate::chart::{self, Run};
 
 /// A panel for each site with records of its own.
-pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+pub(super) fn panels(run: Run<'_>, exhibit: &Exhibit) -> Html {
     html! { @for (number, track) in exhibit.metrics.sites.iter().enumerate() { (panel(run, number, track, exhibit.duration_ns)) } }
 }
 
-fn panel(run: Run<'_>, number: usize, track: &ExposureTrack, duration_ns: u64) -> Markup {
+fn panel(run: Run<'_>, number: usize, track: &ExposureTrack, duration_ns: u64) -> Html {
     let most = track.points.iter().map(|point| point.records).max().unwrap_or(0);
     let end =
         track.lost_ns.map(|at| format!(" The line ends at {}, when the site was lost.", format::moment(at)));

@@ -1,13 +1,13 @@
 //! The scenario as the run read it, with what took effect in the margin.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{RunArtifact, SourceMark};
 use tribunal_results::format;
 
 use super::parts::{self, numbers, words};
 
 /// The text, line by line, and how often the interesting things happened.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     let scenario = &artifact.scenario;
     let listing = html! {
         table.source {
@@ -42,7 +42,7 @@ fn marks_of(marks: &[SourceMark], line: usize) -> impl Iterator<Item = &SourceMa
     marks.iter().filter(move |mark| usize::try_from(mark.line) == Ok(line))
 }
 
-fn fired(mark: &SourceMark) -> Markup {
+fn fired(mark: &SourceMark) -> Html {
     html! {
         @if mark.fired > 0 {
             span.outcome.held title=(mark.what) { "✔ ×" (format::count(mark.fired)) }
@@ -52,7 +52,7 @@ fn fired(mark: &SourceMark) -> Markup {
     }
 }
 
-fn coverage(artifact: &RunArtifact) -> Markup {
+fn coverage(artifact: &RunArtifact) -> Html {
     let body = html! {
         tbody {
             @for entry in &artifact.coverage {

@@ -1,13 +1,13 @@
 //! The story: what happened in the shown run, in numbered sentences.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, Variant};
 use tribunal_results::format;
 
 use super::parts;
 
 /// The story of the run that is shown open.
-pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit, runs: &Markup) -> Markup {
+pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit, runs: &Html) -> Html {
     html! {
         // The player has the same events.
         section.closed.printed aria-labelledby="story" {
@@ -25,7 +25,7 @@ pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit, runs: 
 const SEARCHED_MIN: usize = 12;
 
 /// The sentences.
-pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
+pub(super) fn body(index: usize, exhibit: &Exhibit) -> Html {
     html! {
         @if exhibit.story.is_empty() { p { "This run has no key events." } } @else {
             @if exhibit.story.len() >= SEARCHED_MIN {

@@ -1,6 +1,6 @@
 //! The page of `tribunal swarm`.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::RunArtifact;
 use tribunal_results::format;
 use tribunal_results::swarm::{Finding, Small, Swarm};
@@ -9,7 +9,7 @@ use super::parts::{class, command, command_on_file, numbers, table, with_code, w
 use super::{document, favicon, page, script};
 
 /// `○ allowed order-per-partition by acks=1`
-fn named(finding: &Finding) -> Markup {
+fn named(finding: &Finding) -> Html {
     let outcome = finding.verdict.outcome();
     html! {
         span class=(format!("outcome {}", class(outcome))) { (outcome.glyph()) " " (finding.verdict.word()) }
@@ -34,7 +34,7 @@ pub fn render_outage(artifact: &RunArtifact, world: u64) -> String {
     )
 }
 
-fn finding(swarm: &Swarm, number: usize, finding: &Finding) -> Markup {
+fn finding(swarm: &Swarm, number: usize, finding: &Finding) -> Html {
     html! {
         h3 id=(format!("finding-{number}")) { (number) ". " (named(finding)) }
         p { "In world " (finding.world) ": " (finding.example) }
@@ -44,7 +44,7 @@ fn finding(swarm: &Swarm, number: usize, finding: &Finding) -> Markup {
 }
 
 /// The small scenario of a world, or else how to get the whole one.
-fn scenario(swarm: &Swarm, world: u64, small: Option<&Small>, name: &str) -> Markup {
+fn scenario(swarm: &Swarm, world: u64, small: Option<&Small>, name: &str) -> Html {
     html! {
         @if let Some(small) = small {
             p { "Shrunk to " (small.size) ": " a href=(format!("{}/report.html", small.directory)) { "the report of " (name) } "." }
@@ -56,7 +56,7 @@ fn scenario(swarm: &Swarm, world: u64, small: Option<&Small>, name: &str) -> Mar
     }
 }
 
-fn coverage(swarm: &Swarm) -> Markup {
+fn coverage(swarm: &Swarm) -> Html {
     let columns: Vec<_> =
         [words("Fault")].into_iter().chain(swarm.states.iter().map(|state| numbers(state))).collect();
     let rows = html! { tbody { @for (action, cells) in &swarm.coverage {

@@ -1,6 +1,6 @@
 //! The block of panels over one time axis: faults, brokers, ISR, results, latency, groups, lag.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{BrokerState, Exhibit, IsrTrack, LagTrack, ReplicaRole, Variant};
 use tribunal_results::format;
 
@@ -18,7 +18,7 @@ const GROUP_PANELS_MAX: usize = 4;
 const LAG_PANELS_MAX: usize = 4;
 
 /// The block of the run that is shown open.
-pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Markup {
+pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Html {
     html! {
         section aria-labelledby="timeline" {
             h2 id="timeline" { "Timeline: " (parts::run_name(variant, exhibit)) }
@@ -32,7 +32,7 @@ pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Mar
 }
 
 /// The panels. One in which nothing happens is left out.
-pub(super) fn body(index: usize, exhibit: &Exhibit, with_metrics: bool) -> Markup {
+pub(super) fn body(index: usize, exhibit: &Exhibit, with_metrics: bool) -> Html {
     let run = Run::new(index, exhibit);
     html! {
         div.timeline id=(format!("timeline-{index}")) data-run=(index) tabindex="0" role="group"
@@ -53,7 +53,7 @@ pub(super) fn body(index: usize, exhibit: &Exhibit, with_metrics: bool) -> Marku
     }
 }
 
-fn stops(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+fn stops(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let account = &exhibit.impact;
     let says = format!(
         "{} of {} stopped. The longest stop of a partition or a client was {}.",
@@ -74,7 +74,7 @@ fn stops(run: Run<'_>, exhibit: &Exhibit) -> Markup {
 }
 
 /// The owners of the partitions of the first group, and those of the others on demand.
-fn owners(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+fn owners(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let mut panels = exhibit
         .groups
         .iter()
@@ -103,7 +103,7 @@ fn brokers_change(exhibit: &Exhibit) -> bool {
 
 /// The smallest ISR, and those of the other partitions on demand. They come in the order of their changes, which decides
 /// among equals.
-fn partitions(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+fn partitions(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let end = exhibit.duration_ns;
     let least = |track: &IsrTrack| track.steps.iter().map(|step| step.members.len()).min();
     let mut shown: Vec<(usize, &IsrTrack)> = exhibit.isr.iter().take(ISR_PANELS_MAX).enumerate().collect();
@@ -125,7 +125,7 @@ fn partitions(run: Run<'_>, exhibit: &Exhibit) -> Markup {
 }
 
 /// The lag of the group that was furthest behind, and those of the others on demand.
-fn lags(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+fn lags(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let behind = |track: &LagTrack| track.windows.iter().map(|window| window.records).max();
     let mut shown: Vec<(usize, &LagTrack)> = exhibit.lag.iter().take(LAG_PANELS_MAX).enumerate().collect();
     shown.retain(|(_, track)| behind(track) > Some(0));
@@ -141,7 +141,7 @@ fn lags(run: Run<'_>, exhibit: &Exhibit) -> Markup {
     }
 }
 
-fn faults(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+fn faults(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let says = match exhibit.faults.as_slice() {
         [] => "No fault fired in this run.".to_owned(),
         [only] => format!(
@@ -203,7 +203,7 @@ fn hardware(stored: &str) -> &str {
     }
 }
 
-fn brokers(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+fn brokers(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let downs = exhibit
         .brokers
         .iter()
@@ -244,7 +244,7 @@ fn brokers(run: Run<'_>, exhibit: &Exhibit) -> Markup {
     if chart::broker_lanes_of(exhibit) > BROKER_LANES_OPEN_MAX { figure.folded() } else { figure.panel() }
 }
 
-fn isr(run: Run<'_>, number: usize, track: &IsrTrack, end: u64) -> Markup {
+fn isr(run: Run<'_>, number: usize, track: &IsrTrack, end: u64) -> Html {
     let least = track.steps.iter().map(|step| step.members.len()).min().unwrap_or(0);
     let below = track
         .steps
@@ -289,7 +289,7 @@ fn members(brokers: &[i32]) -> String {
     format!("{{{}}}", names.join(", "))
 }
 
-fn outcomes(run: Run<'_>, exhibit: &Exhibit) -> Markup {
+fn outcomes(run: Run<'_>, exhibit: &Exhibit) -> Html {
     let sum = |pick: fn(&tribunal_results::artifact::OutcomeWindow) -> u64| {
         format::total(exhibit.outcomes.iter().map(pick))
     };
@@ -313,7 +313,7 @@ fn outcomes(run: Run<'_>, exhibit: &Exhibit) -> Markup {
     .panel()
 }
 
-fn latency(exhibit: &Exhibit, drawing: Markup) -> Markup {
+fn latency(exhibit: &Exhibit, drawing: Html) -> Html {
     let says = chart::latency_sentence(exhibit);
     Figure {
         title: "Latency",
@@ -327,7 +327,7 @@ fn latency(exhibit: &Exhibit, drawing: Markup) -> Markup {
     .panel()
 }
 
-fn lag(run: Run<'_>, number: usize, track: &LagTrack) -> Markup {
+fn lag(run: Run<'_>, number: usize, track: &LagTrack) -> Html {
     let worst = track.max;
     let last = track.windows.last().map_or(0, |window| window.records);
     let says = format!(

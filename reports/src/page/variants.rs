@@ -1,6 +1,6 @@
 //! Variants side by side: their throughput and latency, and the figures of streams, connectors and sites. Harm stands under impact.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Figures, RunArtifact, Variant};
 use tribunal_results::throughput::UNLIMITED_LATENCY;
 use tribunal_results::variant::end_to_end;
@@ -90,7 +90,7 @@ fn percentile(figures: &Figures, pick: fn(&tribunal_results::artifact::Percentil
 }
 
 /// The table.
-pub(super) fn section(artifact: &RunArtifact) -> Markup {
+pub(super) fn section(artifact: &RunArtifact) -> Html {
     html! {
         section aria-labelledby="variants" {
             h2 id="variants" { "Variants side by side" }
@@ -119,7 +119,7 @@ const SITES: &str = "Times are those of the worst run, and a group's records in 
 const CONNECTORS: &str = "Changes are counted over all seeds. An unstored change is in Kafka, but would be written again after a restart.";
 
 /// The figures of stream processing applications, of connectors or of sites, a row for each variant.
-fn programs(variants: &[Variant], title: &str, note: &str, rows: &[FigureRow]) -> Markup {
+fn programs(variants: &[Variant], title: &str, note: &str, rows: &[FigureRow]) -> Html {
     let table = |figures: &[FigureRow]| {
         let body = html! {
             tbody {
@@ -152,7 +152,7 @@ fn programs(variants: &[Variant], title: &str, note: &str, rows: &[FigureRow]) -
 /// So many variants would be too many columns.
 pub(super) const VARIANTS_AS_ROWS_MIN: usize = 4;
 
-fn table(variants: &[Variant]) -> Markup {
+fn table(variants: &[Variant]) -> Html {
     if variants.len() >= VARIANTS_AS_ROWS_MIN {
         variants_as_rows(variants)
     } else {
@@ -160,13 +160,13 @@ fn table(variants: &[Variant]) -> Markup {
     }
 }
 
-fn variants_as_rows(variants: &[Variant]) -> Markup {
+fn variants_as_rows(variants: &[Variant]) -> Html {
     let rows: Vec<&Row> = ROWS.iter().filter(|row| says_something(row, variants)).collect();
     let each = rows.len().div_ceil(rows.len().div_ceil(FIGURES_MAX).max(1)).max(1);
     html! { @for (part, rows) in rows.chunks(each).enumerate() { (some_figures(variants, rows, part == 0)) } }
 }
 
-fn some_figures(variants: &[Variant], rows: &[&Row], with_runs: bool) -> Markup {
+fn some_figures(variants: &[Variant], rows: &[&Row], with_runs: bool) -> Html {
     let columns: Vec<Vec<Cell>> = rows.iter().map(|row| cells(row, variants)).collect();
     let body = html! {
         tbody {
@@ -185,7 +185,7 @@ fn some_figures(variants: &[Variant], rows: &[&Row], with_runs: bool) -> Markup 
     parts::table("figures many untitled", "Figures by variant", &names, &body)
 }
 
-fn variants_as_columns(variants: &[Variant]) -> Markup {
+fn variants_as_columns(variants: &[Variant]) -> Html {
     let body = html! {
         tbody {
             tr {
@@ -243,7 +243,7 @@ fn cells(row: &Row, variants: &[Variant]) -> Vec<Cell> {
     values.iter().map(cell).collect()
 }
 
-fn cell(Cell { text, mark }: &Cell) -> Markup {
+fn cell(Cell { text, mark }: &Cell) -> Html {
     html! {
         td.number {
             @if let Some(word) = mark { span.best { (word) } }
@@ -252,7 +252,7 @@ fn cell(Cell { text, mark }: &Cell) -> Markup {
     }
 }
 
-fn figure_row(row: &Row, variants: &[Variant]) -> Markup {
+fn figure_row(row: &Row, variants: &[Variant]) -> Html {
     html! {
         tr {
             th scope="row" { (row.name) }

@@ -1,6 +1,6 @@
 //! The verdict bar, and what to do next.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_results::artifact::{Exhibit, Expectation, ExpectationStatus, RunArtifact, Variant};
 use tribunal_results::format;
 use tribunal_results::headline::{Headline, failed_run, first_unmet};
@@ -33,7 +33,7 @@ fn divided(headline: &Headline) -> (Vec<&str>, Vec<&str>) {
 }
 
 /// What came out, in at most three lines.
-pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
+pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Html {
     let (answer, _) = divided(headline);
     html! {
         section.verdict.(parts::class(headline.outcome)) aria-labelledby="verdict" {
@@ -61,7 +61,7 @@ pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
 }
 
 /// The changes that were tried and helped.
-fn fixes(artifact: &RunArtifact) -> Markup {
+fn fixes(artifact: &RunArtifact) -> Html {
     let mut helped: Vec<String> = artifact.advice.iter().map(|advice| advice.changes.join(", ")).collect();
     helped.retain(|changes| !changes.is_empty());
     helped.dedup();
@@ -76,7 +76,7 @@ fn fixes(artifact: &RunArtifact) -> Markup {
 }
 
 /// What the answer had no room for, what would help, and whether the scenario expected it.
-pub(super) fn explanation(artifact: &RunArtifact, headline: &Headline) -> Markup {
+pub(super) fn explanation(artifact: &RunArtifact, headline: &Headline) -> Html {
     let (_, mut rest) = divided(headline);
     rest.push(&headline.also);
     let scenario = &artifact.scenario;
@@ -93,7 +93,7 @@ pub(super) fn explanation(artifact: &RunArtifact, headline: &Headline) -> Markup
 }
 
 /// The command that shows it again, and how the expectations came out.
-pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhibit)>) -> Markup {
+pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhibit)>) -> Html {
     let again = shown.map(|(_, exhibit)| exhibit.reproduce.as_str()).filter(|command| !command.is_empty());
     let again = again.unwrap_or(&artifact.run.reproduce);
     let failed = failed_run(artifact).map(|case| case.reproduce.as_str());
@@ -122,10 +122,11 @@ pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhib
         (not_tested(artifact))
         (warnings(artifact))
     };
-    html! { @if !steps.0.is_empty() { section.next aria-labelledby="next" { h2 id="next" { "Next steps" } (steps) } } }
+    let steps = steps.into_string();
+    html! { @if !steps.is_empty() { section.next aria-labelledby="next" { h2 id="next" { "Next steps" } (Html::from_already_escaped(steps)) } } }
 }
 
-fn expectations(artifact: &RunArtifact) -> Markup {
+fn expectations(artifact: &RunArtifact) -> Html {
     let mut sorted: Vec<&Expectation> = artifact.expectations.iter().collect();
     sorted.sort_by_key(|expectation| match expectation.status {
         ExpectationStatus::NotMet => 0,
@@ -160,7 +161,7 @@ fn expectations(artifact: &RunArtifact) -> Markup {
     }
 }
 
-fn status(status: ExpectationStatus) -> Markup {
+fn status(status: ExpectationStatus) -> Html {
     let (class, glyph, word) = match status {
         ExpectationStatus::Met => ("held", "✔", "met"),
         ExpectationStatus::NotMet => ("broken", "✖", "not met"),
@@ -169,7 +170,7 @@ fn status(status: ExpectationStatus) -> Markup {
     html! { span class=(format!("outcome {class}")) { span.glyph aria-hidden="true" { (glyph) } " " (word) } }
 }
 
-fn not_tested(artifact: &RunArtifact) -> Markup {
+fn not_tested(artifact: &RunArtifact) -> Html {
     // What has the same reason shares a line: a run that was interrupted has one for nearly everything.
     let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
     for item in &artifact.not_tested {
@@ -195,7 +196,7 @@ fn not_tested(artifact: &RunArtifact) -> Markup {
     }
 }
 
-fn warnings(artifact: &RunArtifact) -> Markup {
+fn warnings(artifact: &RunArtifact) -> Html {
     html! {
         @if !artifact.warnings.is_empty() {
             h3 { "Warnings" }
