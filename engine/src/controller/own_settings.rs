@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use regex_lite::Regex;
+use tribunal_pattern::Pattern;
 
 use super::Refusal;
 use crate::config::kafka::setting;
@@ -142,7 +142,7 @@ pub(super) fn check_client_metrics(own: &Properties) -> Result<(), Refusal> {
 fn is_pattern(text: &str) -> bool {
     text.split_once('=').is_some_and(|(name, pattern)| {
         let is_one = !pattern.is_empty() && !pattern.contains('=');
-        MATCHED.contains(&name.trim()) && is_one && Regex::new(pattern.trim()).is_ok()
+        MATCHED.contains(&name.trim()) && is_one && pattern.trim().parse::<Pattern>().is_ok()
     })
 }
 

@@ -1,7 +1,7 @@
 //! The settings of the PostgreSQL source, under Debezium's names.
 
-use regex_lite::Regex;
 use tribunal_engine::id::Endpoint;
+use tribunal_pattern::Pattern;
 
 use super::tls::Tls;
 use super::types::{Decimals, TypeOptions};
@@ -74,17 +74,17 @@ pub(super) enum Publishing {
 
 /// `*.include.list` and `*.exclude.list`: regular expressions that match a whole name, in any case.
 pub(super) struct Filter {
-    pub(super) included: Vec<(String, Regex)>,
-    excluded: Vec<(String, Regex)>,
+    pub(super) included: Vec<(String, Pattern)>,
+    excluded: Vec<(String, Pattern)>,
 }
 
 impl Filter {
     fn new(settings: &mut Settings, kind: &str) -> Filter {
         settings.renamed(&format!("{kind}.whitelist"), &format!("{kind}.include.list"));
         settings.renamed(&format!("{kind}.blacklist"), &format!("{kind}.exclude.list"));
-        let mut list = |name: String| -> Vec<(String, Regex)> {
+        let mut list = |name: String| -> Vec<(String, Pattern)> {
             let patterns = settings.list(&name, "");
-            let compile = |pattern: String| match Regex::new(&format!("(?i)^(?:{pattern})$")) {
+            let compile = |pattern: String| match format!("(?i){pattern}").parse() {
                 Ok(regex) => Some((pattern, regex)),
                 Err(error) => {
                     settings.invalid(&name, &pattern, format_args!("invalid regular expression: {error}"));
@@ -104,12 +104,12 @@ impl Filter {
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
-        (self.included.is_empty() || self.included.iter().any(|(_, regex)| regex.is_match(name)))
+        (self.included.is_empty() || self.included.iter().any(|(_, regex)| regex.matches(name)))
             && !self.excludes(name)
     }
 
     fn excludes(&self, name: &str) -> bool {
-        self.excluded.iter().any(|(_, regex)| regex.is_match(name))
+        self.excluded.iter().any(|(_, regex)| regex.matches(name))
     }
 }
 

@@ -165,7 +165,7 @@ pub(super) fn warn(config: &PostgresConfig, listing: &Listing) {
     let tables: Vec<String> =
         published().flat_map(|leaf| listing.lineage(leaf)).map(Relation::to_string).collect();
     for (pattern, _) in
-        config.tables.included.iter().filter(|(_, regex)| !tables.iter().any(|table| regex.is_match(table)))
+        config.tables.included.iter().filter(|(_, regex)| !tables.iter().any(|table| regex.matches(table)))
     {
         tracing::warn!(
             "`{pattern}` in table.include.list matches no table of the publication {name}. Entries have the form SCHEMA.TABLE; to publish \

@@ -3,23 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use regex_lite::Regex;
 use tribunal_connect::Settings;
+use tribunal_pattern::Pattern;
 
-#[derive(Debug, Default)]
+#[derive(PartialEq, Debug, Default)]
 struct List {
     /// The patterns that have only the characters of a topic's name. There may be thousands, so they are not compiled.
     names: BTreeSet<String>,
     /// Those of them with a `.`, which matches any character.
     dotted: Vec<String>,
-    others: Vec<Regex>,
-}
-
-impl PartialEq for List {
-    fn eq(&self, other: &List) -> bool {
-        self.names == other.names
-            && self.others.iter().map(Regex::as_str).eq(other.others.iter().map(Regex::as_str))
-    }
+    others: Vec<Pattern>,
 }
 
 impl List {
@@ -31,7 +24,7 @@ impl List {
                 list.dotted.extend(pattern.contains('.').then(|| pattern.to_owned()));
                 continue;
             }
-            match Regex::new(pattern).and_then(|_| Regex::new(&format!("^(?:{pattern})$"))) {
+            match pattern.parse() {
                 Ok(whole) => list.others.push(whole),
                 Err(error) => {
                     settings.invalid(
@@ -52,7 +45,7 @@ impl List {
                 && pattern.chars().zip(name.chars()).all(|(wanted, given)| wanted == given || wanted == '.')
         };
         self.names.contains(name)
-            || self.others.iter().any(|pattern| pattern.is_match(name))
+            || self.others.iter().any(|pattern| pattern.matches(name))
             || self.dotted.iter().any(fits)
     }
 }

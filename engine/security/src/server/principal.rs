@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use regex_lite::Regex;
+use tribunal_pattern::Pattern;
 use x509_parser::der_parser::asn1_rs::ToDer as _;
 use x509_parser::x509::AttributeTypeAndValue;
 
@@ -24,16 +25,14 @@ pub(super) struct Rules(Vec<Rule>);
 
 enum Rule {
     Default,
-    Replace { pattern: Regex, replacement: String, case: fn(&str) -> String },
+    Replace { pattern: Pattern, replacement: String, case: fn(&str) -> String },
 }
 
 impl Rules {
     pub(super) fn new(mut text: &str) -> Result<Rules, String> {
         let problem = |what: &str| format!("`ssl.principal.mapping.rules`: {what}");
-        let regex = |pattern: &str| Regex::new(pattern).map_err(|error| problem(&error.to_string()));
-        let rule = regex(r"^\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))\s*(?:,|$)")?;
-        // Java ends the number of a group at the first letter.
-        let in_java = regex(r"\$(\d)|\\(.)")?;
+        let rule = Regex::new(r"^\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))\s*(?:,|$)")
+            .expect("the pattern is valid");
         let mut rules = Vec::new();
         while !text.trim().is_empty() {
             let found = rule.captures(text);
@@ -41,13 +40,11 @@ impl Rules {
             rules.push(match found.get(1) {
                 None => Rule::Default,
                 Some(pattern) => Rule::Replace {
-                    pattern: regex(&format!("^(?:{})$", pattern.as_str()))?,
-                    replacement: in_java
-                        .replace_all(&found[2], |part: &regex_lite::Captures<'_>| match part.get(1) {
-                            Some(group) => format!("${{{}}}", group.as_str()),
-                            None => part[2].replace('$', "$$"),
-                        })
-                        .into_owned(),
+                    pattern: pattern
+                        .as_str()
+                        .parse()
+                        .map_err(|error: tribunal_pattern::Error| problem(&error.to_string()))?,
+                    replacement: found[2].to_owned(),
                     case: match &found[3] {
                         "L" => str::to_lowercase,
                         "U" => str::to_uppercase,
@@ -70,7 +67,7 @@ impl Rules {
         self.0.iter().find_map(|rule| match rule {
             Rule::Default => Some(subject.to_owned()),
             Rule::Replace { pattern, replacement, case } => {
-                pattern.is_match(subject).then(|| case(&pattern.replace(subject, replacement)))
+                pattern.replace(subject, replacement).map(|user| case(&user))
             }
         })
     }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use regex_lite::Regex;
+use tribunal_pattern::without_quotes;
 
 use super::{ConsumerMember, Topics};
 use crate::id::TopicName;
@@ -14,25 +15,6 @@ use crate::message::ConsumerGroupHeartbeatRequest as Heartbeat;
 /// The pattern, for whole names.
 pub(crate) fn compile(pattern: &str) -> Result<Regex, regex_lite::Error> {
     Regex::new(&format!("^(?:{})$", without_quotes(pattern)))
-}
-
-/// The same pattern without `\Q...\E`, which Java's `Pattern.quote` writes and the crate does not know.
-fn without_quotes(mut pattern: &str) -> String {
-    let mut plain = String::new();
-    while let Some((before, escaped)) = pattern.split_once('\\') {
-        plain.push_str(before);
-        pattern = if let Some(quote) = escaped.strip_prefix('Q') {
-            let (quoted, rest) = quote.split_once("\\E").unwrap_or((quote, ""));
-            plain.push_str(&regex_lite::escape(quoted));
-            rest
-        } else {
-            let mut rest = escaped.chars();
-            plain.push('\\');
-            plain.extend(rest.next());
-            rest.as_str()
-        };
-    }
-    plain + pattern
 }
 
 impl ConsumerMember {

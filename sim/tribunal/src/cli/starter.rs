@@ -5,11 +5,11 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
-use regex_lite::Regex;
 use tribunal_engine::config::text::Text;
 use tribunal_engine::config::{Scope, kafka, key};
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_load::survey::{MoreKeys, Survey, Tables, changed_replication};
+use tribunal_pattern::Pattern;
 use tribunal_settings::{Reading, RemarkKind, Source};
 
 use super::placement::Placement;
@@ -61,8 +61,8 @@ pub(super) struct Files {
     #[arg(long, value_name = "RACKS", value_delimiter = ',', value_parser = rack)]
     racks: Vec<String>,
     /// Of a cluster, or of the output of kafka-topics, only the topics whose whole name matches this regular expression
-    #[arg(long, value_name = "PATTERN", value_parser = pattern)]
-    topics: Option<Regex>,
+    #[arg(long, value_name = "PATTERN")]
+    topics: Option<Pattern>,
     /// Whether only the first topic of a file is wanted.
     #[arg(skip)]
     is_for_one_topic: bool,
@@ -76,7 +76,7 @@ impl Files {
 
     /// Whether `--topics` takes this one.
     pub(super) fn chooses(&self, topic: &str) -> bool {
-        self.topics.as_ref().is_none_or(|pattern| pattern.is_match(topic))
+        self.topics.as_ref().is_none_or(|pattern| pattern.matches(topic))
     }
 
     /// The cluster that a file describes, if it has several topics and none is chosen.
@@ -102,10 +102,6 @@ impl Files {
         let (broker, topic) = broker_and_topic(open(&self.broker)?, open(&self.topic)?);
         Ok((broker.is_some(), topic.is_some()))
     }
-}
-
-fn pattern(text: &str) -> Result<Regex, regex_lite::Error> {
-    Regex::new(text).and_then(|_| Regex::new(&format!("^(?:{text})$")))
 }
 
 fn rack(name: &str) -> Result<String, &'static str> {

@@ -11,11 +11,14 @@ const MODELS: &str = "capture-model mirror-model stream-model";
 /// The crates of the workspace that a crate may import, all without `tribunal-`; `None` for any.
 fn allowed(name: &str) -> Option<String> {
     let names = match name {
-        "process" | "registry" | "results" | "security" => "",
-        "engine" => "security",
-        "connect" | "serve" => "engine security",
+        "pattern" | "process" | "registry" | "results" => "",
+        "security" => "pattern",
+        "engine" => "pattern security",
+        "connect" => "engine pattern security",
+        "serve" => "engine security",
         "exporter" | "streams" | "runtime" | "settings" | "worlds" => "engine",
-        "mirror" | "capture-model" => "engine connect",
+        "mirror" => "engine connect pattern",
+        "capture-model" => "engine connect",
         "stage" => "engine security serve",
         "mirror-model" => "engine mirror",
         "stream-model" => "engine streams",
