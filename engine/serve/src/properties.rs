@@ -3,8 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use tribunal_engine::config::Scope;
+use tribunal_engine::config::kafka::setting;
 use tribunal_engine::config::properties::lines;
 use tribunal_engine::config::secrets::is_secret;
+use tribunal_engine::config::text::{UNDECODED, is_undecoded};
 
 /// Where a setting was given.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -91,6 +94,9 @@ impl ServerProperties {
         for line in lines(text) {
             let origin = Origin::File { name: name.to_owned(), line: line.number };
             match line.setting {
+                Ok((key, value)) if is_undecoded(&value) && is_of_a_broker(&key) => {
+                    problems.push(Problem::new(&origin, UNDECODED))
+                }
                 Ok((key, value)) if line.is_setting => drop(self.0.insert(key, Given { value, origin })),
                 Ok(_) => ignored.push(origin),
                 Err(message) => problems.push(Problem::new(&origin, message)),
@@ -155,6 +161,14 @@ impl ServerProperties {
     }
 }
 
+/// Whether a broker reads a setting, or at least describes it to clients. A file can also have the settings of plugins.
+fn is_of_a_broker(name: &str) -> bool {
+    setting(Scope::Broker, name).is_some()
+        || ["listener.name.", "config.providers.", "sasl.", "ssl.", "super.users"]
+            .iter()
+            .any(|start| name.starts_with(start))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -181,6 +195,19 @@ mod tests {
         for text in ["a.a=b", "a.a: b", "a.a b", "  a.a =  b  ", "a.a = b\r\n"] {
             assert_eq!(read(text), one("a.a", "b", 1), "{text:?}");
         }
+    }
+
+    #[test]
+    fn a_byte_that_is_not_utf_8_is_refused_only_in_a_setting_of_the_broker() {
+        let text = tribunal_engine::config::text::Text::decode(
+            b"# f\xfcr\nplugin.owner=J\xfcrgen\nsuper.users=User:j\xfcrgen\n",
+        );
+        let problems =
+            ServerProperties::default().add_file("f", &text.expect("a text").content).expect_err("refused");
+        assert_eq!(
+            problems.iter().map(Problem::to_string).collect::<Vec<_>>(),
+            [format!("f:3: {UNDECODED}")]
+        );
     }
 
     #[test]

@@ -275,18 +275,26 @@ fn unescape(text: &str) -> Result<String, String> {
             Some('r') => plain.push('\r'),
             Some('f') => plain.push('\u{c}'),
             Some('u') => {
-                let digits: String = chars.by_ref().take(4).collect();
-                let unit = u32::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 4);
-                let Some(unit) = unit else {
-                    return Err("an invalid escape: `\\u` needs four hexadecimal digits".to_owned());
-                };
-                plain.push(char::from_u32(unit).unwrap_or(char::REPLACEMENT_CHARACTER));
+                // Java writes a character outside the basic plane as two escapes.
+                let mut units = vec![unit(&mut chars)?];
+                while let Some(rest) = chars.as_str().strip_prefix("\\u") {
+                    chars = rest.chars();
+                    units.push(unit(&mut chars)?);
+                }
+                plain.push_str(&String::from_utf16_lossy(&units));
             }
             Some(c) => plain.push(c),
             None => {}
         }
     }
     Ok(plain)
+}
+
+/// Takes the digits of an escape `\u0041`.
+fn unit(chars: &mut std::str::Chars<'_>) -> Result<u16, String> {
+    let digits: String = chars.take(4).collect();
+    let unit = u16::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 4);
+    unit.ok_or_else(|| "an invalid escape: `\\u` needs four hexadecimal digits".to_owned())
 }
 
 #[cfg(test)]
@@ -303,6 +311,7 @@ mod tests {
     fn escapes_are_javas() {
         for (text, value) in [
             ("a=\\u0032", "2"),
+            ("a=\\u00fc\\ud83d\\ude00x", "\u{fc}\u{1f600}x"),
             ("a=\\\"b\\\"", "\"b\""),
             ("a=C:\\\\data", "C:\\data"),
             ("a=x\\ty\\z", "x\tyz"),

@@ -1,7 +1,7 @@
 //! The encoding and the form of a file.
 
 use tribunal_engine::config::properties;
-use tribunal_engine::config::text::{Encoding, Text};
+use tribunal_engine::config::text::Text;
 
 use crate::foreign::Foreign;
 use crate::form::{describe, environment, java_log};
@@ -58,17 +58,17 @@ pub fn decode(file: &str, bytes: &[u8]) -> Result<String, String> {
     let saved = Text::decode(bytes).map_err(|error| error.to_string())?;
     let text = saved.content.replace("\r\n", "\n").replace('\r', "\n");
     let told = |problem: yaml::Problem| format!("line {}: {}", problem.line, problem.message);
-    match (Form::of(file, &text), saved.encoding) {
-        (Form::Yaml(parsed), _) => {
+    match Form::of(file, &text) {
+        Form::Yaml(parsed) => {
             saved.unicode().map_err(|error| error.to_string())?;
             parsed.map(|_| text).map_err(told)
         }
-        (Form::Foreign(foreign), _) => Err(told(foreign.problem())),
-        (Form::Describe | Form::Properties, _) if let Some(why) = describe::unreadable(&text) => Err(why),
-        (Form::Properties, Encoding::Utf16) => {
+        Form::Foreign(foreign) => Err(told(foreign.problem())),
+        Form::Describe | Form::Properties if let Some(why) = describe::unreadable(&text) => Err(why),
+        Form::Properties if saved.is_utf16() => {
             Err("it is UTF-16, so Java ignores every setting in it; save it as UTF-8".to_owned())
         }
-        (Form::Properties, Encoding::MarkedUtf8) => Ok(format!("{BYTE_ORDER_MARK}{text}")),
+        Form::Properties if saved.has_mark => Ok(format!("{BYTE_ORDER_MARK}{text}")),
         _ => Ok(text),
     }
 }
@@ -77,9 +77,9 @@ pub fn decode(file: &str, bytes: &[u8]) -> Result<String, String> {
 #[must_use]
 pub fn ignored_by_java(file: &Text) -> Option<String> {
     let first = properties::lines(&file.content).into_iter().next()?;
-    match (file.encoding, first.setting) {
-        (Encoding::Utf16, _) => Some("Kafka ignores every setting of a UTF-16 file".to_owned()),
-        (Encoding::MarkedUtf8, Ok((name, _))) if first.number == 1 && first.is_setting => {
+    match first.setting {
+        _ if file.is_utf16() => Some("Kafka ignores every setting of a UTF-16 file".to_owned()),
+        Ok((name, _)) if file.has_mark && first.number == 1 && first.is_setting => {
             Some(format!("Kafka ignores `{name}` after a byte-order mark"))
         }
         _ => None,

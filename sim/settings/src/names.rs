@@ -54,6 +54,11 @@ pub(crate) fn is_known(scope: Scope, name: &str) -> bool {
     setting(scope, name).is_some() || key(scope, name).is_some()
 }
 
+/// Whether the simulation uses the value of this setting.
+pub(crate) fn is_simulated(scope: Scope, name: &str) -> bool {
+    key(scope, kafkas_name(name).filter(|_| is_client(scope)).unwrap_or(name)).is_some()
+}
+
 /// Whether the simulation would use this setting with this value.
 pub(crate) fn counts(scope: Scope, name: &str, value: &str) -> bool {
     let name = kafkas_name(name).filter(|_| is_client(scope)).unwrap_or(name);

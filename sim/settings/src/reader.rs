@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::config::Scope;
+use tribunal_engine::config::text::{UNDECODED, is_undecoded};
 use tribunal_engine::config::unbuilt::is_unbuilt;
 
 use crate::detect::{BYTE_ORDER_MARK, content};
-use crate::names::{counts, endings, is_known, relaxed};
+use crate::names::{counts, endings, is_known, is_simulated, relaxed};
 use crate::release::{PROTOCOL, ROLES, ZOOKEEPER};
 use crate::yaml::Problem;
 use crate::{Release, Source, Unsupported, unsupported};
@@ -351,6 +352,16 @@ impl<'a> Reader<'a> {
 
     pub(crate) fn finish(mut self) -> Reading {
         let scope = self.scope;
+        let is_unreadable =
+            |entry: &mut Entry| is_undecoded(&entry.value) && is_simulated(scope, &entry.name);
+        for entry in self.reading.entries.extract_if(.., is_unreadable).collect::<Vec<_>>() {
+            self.remark(
+                RemarkKind::Invalid,
+                entry.line,
+                format!("`{}`: {UNDECODED}", entry.as_written()),
+                "",
+            );
+        }
         let set = |name: &str| {
             self.reading
                 .entries

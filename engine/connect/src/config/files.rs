@@ -34,6 +34,9 @@ pub fn parse(file: &Text) -> Result<Properties, Error> {
                 && value.split_once('=').is_some_and(|(name, _)| secrets::is_secret(name))
         };
         match line.setting {
+            Ok((_, value)) if text::is_undecoded(&value) => {
+                problems.push(format!("line {}: {}", line.number, text::UNDECODED))
+            }
             Ok((name, value)) if !secrets::is_secret(&name) && swallows_secret(&value) => {
                 problems.push(format!(
                     "line {} ends with a backslash, which makes the next setting part of its value",

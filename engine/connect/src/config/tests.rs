@@ -162,9 +162,11 @@ fn variables_come_from_the_providers_that_are_configured() {
 }
 
 #[test]
-fn only_properties_can_be_latin_1() {
+fn only_the_comments_of_properties_can_be_latin_1() {
     let read = |bytes: &[u8]| parse(&Text::decode(bytes).unwrap());
-    assert_eq!(read(b"database.user=j\xfcrgen\r\n").unwrap()["database.user"], "j\u{fc}rgen");
+    assert_eq!(read(b"# f\xfcr\r\ndatabase.user=j\\u00fcrgen\r\n").unwrap()["database.user"], "j\u{fc}rgen");
+    let refused = read(b"name=a\r\ndatabase.user=j\xfcrgen\r\n").unwrap_err().to_string();
+    assert!(refused.contains("line 2: the value has a byte that is not UTF-8"), "{refused}");
     let refused = read(b"{\n\"database.user\": \"j\xfcrgen\"}").unwrap_err().to_string();
     assert!(refused.contains("line 2 is not UTF-8"), "{refused}");
 }

@@ -3,8 +3,13 @@
 use std::fs::{self, File, FileType};
 use std::io::{self, ErrorKind, IsTerminal as _, Read};
 use std::path::Path;
+use std::sync::mpsc;
+use std::time::Duration;
 
 use crate::config::text;
+
+/// The time that another process has to open a pipe for writing.
+pub const PIPE_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// What is accepted as a file of one kind.
 #[derive(Clone, Copy, Debug)]
@@ -13,7 +18,7 @@ pub struct FileLimit {
     pub kind: &'static str,
     /// The largest size.
     pub bytes: u64,
-    /// Whether a pipe, a terminal and `/dev/null` are accepted too. Opening a pipe waits for a process to write to it.
+    /// Whether a pipe, a terminal and `/dev/null` are accepted too. A pipe must get a writer within [`PIPE_WAIT_MAX`].
     pub streams: bool,
 }
 
@@ -49,7 +54,7 @@ impl FileLimit {
             return if status.len() > self.bytes { Err(self.exceeded()) } else { File::open(path) };
         }
         if self.streams && !status.is_dir() {
-            let file = File::open(path)?;
+            let file = open_stream(path)?;
             let is_null = || fs::canonicalize(path).is_ok_and(|path| path == Path::new("/dev/null"));
             if is_pipe(status.file_type()) || file.is_terminal() || is_null() {
                 return Ok(file);
@@ -92,6 +97,17 @@ impl FileLimit {
         stream.take(self.bytes.saturating_add(1)).read_to_end(&mut bytes)?;
         if bytes.len() as u64 > self.bytes { Err(self.exceeded()) } else { Ok(bytes) }
     }
+}
+
+/// Opening a pipe blocks until it has a writer, so another thread does it.
+fn open_stream(path: &Path) -> io::Result<File> {
+    let ((opened, file), path) = (mpsc::channel(), path.to_owned());
+    std::thread::Builder::new().name("open".to_owned()).spawn(move || _ = opened.send(File::open(path)))?;
+    file.recv_timeout(PIPE_WAIT_MAX).unwrap_or_else(|_| {
+        let problem =
+            "it is a pipe that no process writes to; start the writer first, or name a regular file";
+        Err(io::Error::new(ErrorKind::TimedOut, problem))
+    })
 }
 
 #[cfg(unix)]

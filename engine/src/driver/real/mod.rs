@@ -38,7 +38,7 @@ pub use disk::FileDisk;
 pub use entropy::{incarnation, seed};
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
-pub use input::FileLimit;
+pub use input::{FileLimit, PIPE_WAIT_MAX};
 pub use limits::raise_file_limit;
 pub use links::BrokenLink;
 pub use network::{Routes, TcpNetwork, listen};

@@ -182,8 +182,15 @@ fn a_byte_order_mark_hides_the_first_setting_of_a_properties_file_as_in_java() {
 }
 
 #[test]
-fn properties_can_be_latin_1_but_yaml_cannot() {
-    assert_eq!(decode("p", b"group.id=b\xfcro\r\n").as_deref(), Ok("group.id=b\u{fc}ro\n"));
+fn latin_1_is_refused_in_yaml_and_in_a_property_that_is_used() {
+    let text =
+        decode("p", b"# f\xfcr\r\ngreeting=Gr\xfc\xdfe\r\nmax.poll.records=5\r\nclient.rack=z\xfcrich\r\n")
+            .expect("a text");
+    let reading = crate::read(Source { file: "p", text: &text, choice: "" }, Consumer);
+    assert_eq!((reading.value("max.poll.records"), reading.value("client.rack")), (Some("5"), None));
+    let [remark] = &reading.remarks[..] else { panic!("{:?}", reading.remarks) };
+    assert_eq!((remark.kind, remark.line), (RemarkKind::Invalid, 4));
+    assert!(remark.message.contains("`client.rack`: the value has a byte that is not UTF-8"), "{remark:?}");
     let refused = decode("a.yml", b"acks: 1\ngroup.id: b\xfcro\n").expect_err("YAML is Unicode");
     assert_eq!(refused, "line 2 is not UTF-8; save the file as UTF-8");
 }

@@ -1,7 +1,7 @@
 //! The limits of the commands, and the table of all limits that `explain` and the manual show.
 
 use tribunal_connect::limits as connect;
-use tribunal_engine::driver::real::FileLimit;
+use tribunal_engine::driver::real::{FileLimit, PIPE_WAIT_MAX};
 use tribunal_exporter::Server;
 use tribunal_reports::REPORT_BYTES_MAX;
 use tribunal_scenario::limits::Limit;
@@ -129,6 +129,7 @@ pub(super) fn all() -> Vec<Limit> {
         limit("Shards of a campaign", &Shard::MAX),
         limit("Worlds of a swarm", &tribunal_scenario::seeds::SEEDS_MAX),
         limit("Levels of subdirectories that `merge` searches", &SHARD_DEPTH_MAX),
+        limit("Time for a pipe to get a writer", &show(PIPE_WAIT_MAX)),
         limit("Brokers that one `serve` process runs", &ClusterPlan::BROKERS_MAX),
         limit(
             "Size of `meta.properties` and other identity files of a data directory",
@@ -152,8 +153,8 @@ mod tests {
              The largest scenarios, files and requests that Tribunal accepts. `tribunal explain limits` prints them.\n\
              This page is generated from the program.\n\n\
              | Limit | Scenario keys | At most |\n|---|---|---|\n{}\n\
-             A file over its limit is rejected with exit code 2. Files must be regular files, with two exceptions: a scenario can come from\n\
-             standard input as `-`, and a report or a settings file for `serve` can be a pipe.\n\n\
+             A file over its limit is rejected with exit code 2. A report, an input file of `try`, and a settings file that\n\
+             no scenario refers to can be a pipe. A scenario can come from standard input as `-`. All other files must be regular files.\n\n\
              Memory can run out before these limits. `tribunal check` estimates what one run takes, and a campaign also keeps a summary of\n\
              each finished run. What a broker accepts from clients depends on its [settings](settings.md).\n",
             rows.collect::<String>()

@@ -97,6 +97,51 @@ fn a_device_is_refused() {
 }
 
 #[test]
+fn a_pipe_without_a_writer_is_refused() {
+    let bench = "bench --bootstrap 127.0.0.1:1 --yes";
+    let commands = [
+        format!("{bench} --client pipe"),
+        format!("{bench} --client trust.properties"),
+        format!("{bench} --client provided.properties"),
+        format!("{bench} --hooks pipe"),
+        format!("{bench} --driver pipe workload.yaml"),
+        format!("{bench} pipe.yaml"),
+        "run limits.toml --profile pipe".to_owned(),
+        "try --port 0 --input orders=pipe -- true".to_owned(),
+        "try --port 0 --input orders=orders.jsonl --schema pipe.avsc -- true".to_owned(),
+        "serve --port 0 --config pipe".to_owned(),
+        "mirror pipe".to_owned(),
+        "replay pipe".to_owned(),
+    ];
+    std::thread::scope(|threads| {
+        for (index, command) in commands.iter().enumerate() {
+            threads.spawn(move || {
+                let folder = folder(&format!("no-writer-{index}"));
+                write(&folder, "limits.toml", SCENARIO);
+                write(&folder, "orders.jsonl", "{\"id\": 1}\n");
+                write(
+                    &folder,
+                    "workload.yaml",
+                    "name: a\ntopics: 1\npartitionsPerTopic: 1\nmessageSize: 100\nproducerRate: 10\n",
+                );
+                write(&folder, "trust.properties", "security.protocol=SSL\nssl.truststore.location=pipe\n");
+                let provided = "config.providers=file\n\
+                    config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+                    security.protocol=${file:pipe:protocol}\n";
+                write(&folder, "provided.properties", provided);
+                let said = refusal(
+                    &folder,
+                    &format!("mkfifo pipe pipe.yaml pipe.avsc && exec timeout 60 \"$0\" {command}"),
+                );
+                let names_the_cause =
+                    said.contains("no process writes to") || said.contains("not a regular file");
+                assert!(said.contains("pipe") && names_the_cause, "{command}: {said}");
+            });
+        }
+    });
+}
+
+#[test]
 fn a_file_at_its_limit_is_read() {
     let folder = folder("at-the-limit");
     write(&folder, "full.toml", &format!("{SCENARIO}{}", "#".repeat((256 << 10) - SCENARIO.len())));
