@@ -12,7 +12,6 @@
 mod bootstrap;
 mod cluster;
 mod controllers;
-mod interrupt;
 mod log;
 mod members;
 mod memory;
@@ -27,7 +26,6 @@ mod security_names;
 mod settings;
 
 pub use cluster::{ClusterPlan, Data};
-pub use interrupt::{Interrupt, Interrupts};
 pub use log::{Level, hear, hear_at, start_log};
 pub use members::{Member, Open, ServeError};
 pub use memory::use_small_pages;

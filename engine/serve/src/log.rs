@@ -34,7 +34,7 @@ pub enum Level {
     Trace,
 }
 
-/// Starts the log of this process on stderr. Once.
+/// Starts the log of this process on stderr. Once. A line that cannot be written is dropped, and the next one is tried again.
 pub fn start_log(level: Level, colour: bool) {
     let level = match level {
         Level::Error => tracing::Level::ERROR,
@@ -44,6 +44,8 @@ pub fn start_log(level: Level, colour: bool) {
         Level::Trace => tracing::Level::TRACE,
     };
     let log = tracing_subscriber::fmt().with_writer(io::stderr).with_max_level(level).with_ansi(colour);
+    // The subscriber would report a failed write on stderr too, and panic when that fails.
+    let log = log.log_internal_errors(false);
     // Somebody else's log is as good as ours.
     let _ = log.with_target(false).fmt_fields(debug_fn(field)).try_init();
 }

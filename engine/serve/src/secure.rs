@@ -100,7 +100,7 @@ impl SecurePlan {
             None => {
                 fs::create_dir_all(root)?;
                 let mut file = File::create(root.join(MARK))?;
-                write!(file, "{fingerprint}\n{}\n", directory.display()).and_then(|()| file.sync_all())?;
+                fill(&mut file, &root.join(MARK), &format!("{fingerprint}\n{}\n", directory.display()))?;
             }
         }
         let security = self.security(&secured).map_err(io::Error::other)?;
@@ -293,7 +293,7 @@ impl Secured {
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
         let mut file = options.write(true).create_new(true).open(&temporary)?;
-        file.write_all(text.as_bytes()).and_then(|()| file.sync_all())?;
+        fill(&mut file, &temporary, text)?;
         fs::rename(temporary, self.directory.join(name))
     }
 
@@ -321,6 +321,11 @@ impl Secured {
         }
         Ok(&self.directory)
     }
+}
+
+/// Writes a new file durably. If that fails, as on a full disk, the file is removed, because the next start would refuse it.
+fn fill(file: &mut File, path: &Path, text: &str) -> io::Result<()> {
+    file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).inspect_err(|_| _ = fs::remove_file(path))
 }
 
 /// Digits and lowercase letters need no quoting anywhere. Each has about five bits.

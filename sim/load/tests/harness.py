@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import unittest
@@ -11,6 +12,9 @@ from pathlib import Path
 
 from cluster import CLUSTER_ID, TRIBUNAL, shared
 from postgres import wait_for
+
+# In a background job of a script, SIGINT is ignored. The commands would inherit that, and the tests could not interrupt them.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 MET, USAGE, INCONCLUSIVE, NOTHING_TESTED, INTERRUPTED = 0, 2, 3, 4, 130
 SECOND = 10**9

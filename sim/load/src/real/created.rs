@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -54,27 +54,22 @@ impl Leftovers {
     }
 }
 
-/// The list, in a directory that no other process uses meanwhile.
+/// The list. The caller keeps other processes out of its directory meanwhile.
 pub(super) struct Created {
     folder: PathBuf,
-    _lock: File,
     list: RefCell<Leftovers>,
 }
 
 impl Created {
     fn open(folder: &Path) -> Result<Created, String> {
         let named = |error: &dyn std::fmt::Display| format!("{}: {error}", folder.display());
-        let lock = File::open(folder).map_err(|error| named(&error))?;
-        if matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
-            return Err(named(&"another `tribunal bench` is using this directory"));
-        }
         let list = match LIMIT.read_text(&folder.join(FILE)) {
             Ok(text) => serde_json::from_str(&text)
                 .map_err(|error| named(&format_args!("{FILE} is not valid: {error}")))?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Leftovers::default(),
             Err(error) => return Err(named(&format_args!("{FILE}: {error}"))),
         };
-        Ok(Created { folder: folder.to_owned(), _lock: lock, list: RefCell::new(list) })
+        Ok(Created { folder: folder.to_owned(), list: RefCell::new(list) })
     }
 
     pub(super) fn begin(folder: &Path, cluster_id: &str, prefix: &str) -> Result<Created, String> {
@@ -221,16 +216,22 @@ impl Created {
     }
 }
 
+/// The directory of a run, from its path or from that of its `created.json`.
+#[must_use]
+pub fn folder_of(path: &Path) -> &Path {
+    if path.ends_with(FILE) {
+        path.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."))
+    } else {
+        path
+    }
+}
+
 /// Deletes what the `created.json` of a directory lists. Returns what it listed, and what is left.
 ///
 /// # Errors
-/// There is no such list, it is in use, or it is of another cluster.
+/// There is no such list, or it is of another cluster.
 pub fn clean(folder: &Path, cluster: &Cluster, waiting: impl Fn(&str)) -> Result<[Leftovers; 2], String> {
-    let folder = if folder.ends_with(FILE) {
-        folder.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."))
-    } else {
-        folder
-    };
+    let folder = folder_of(folder);
     let (created, file) = (Created::open(folder)?, folder.join(FILE));
     let (before, file) = (created.left(), file.display());
     let is_own =

@@ -7,7 +7,7 @@ mod prepare;
 mod session;
 mod survey;
 
-pub use created::{Leftovers, clean};
+pub use created::{Leftovers, clean, folder_of};
 pub use hooks::HookFile;
 pub use prepare::{Cluster, Faults, Options, Prepared};
 pub use session::Measured;

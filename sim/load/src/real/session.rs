@@ -4,12 +4,13 @@ use std::panic::AssertUnwindSafe;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
+use std::{fs, io};
 
 use futures_util::FutureExt as _;
 use tribunal_engine::client::{Admin, block_on};
 use tribunal_engine::driver::real::{RealPlatform, raise_file_limit};
 use tribunal_engine::driver::{Clock as _, Platform as _};
-use tribunal_results::artifact::{Bench, Limit, RateStep, RunArtifact};
+use tribunal_results::artifact::{Bench, Limit, RateSearch, RateStep, RunArtifact};
 use tribunal_results::format;
 use tribunal_scenario::seeds::SeedSet;
 use tribunal_scenario::{Diagnostic, Plan, Scenario};
@@ -43,6 +44,8 @@ pub struct Measured {
     pub artifact: RunArtifact,
     /// What a simulation of it needs.
     pub observed: Observed,
+    /// Why logs of histograms could not be written. Each error names its file.
+    pub unwritten: Vec<io::Error>,
 }
 
 struct Session<'a> {
@@ -58,6 +61,7 @@ struct Session<'a> {
     gathered: Gathered,
     extras: Extras,
     real_runs: Vec<RealRun>,
+    unwritten: &'a mut Vec<io::Error>,
 }
 
 impl Prepared {
@@ -89,7 +93,7 @@ impl Prepared {
             notes: self.options.notes.clone(),
             ..Bench::default()
         };
-        let mut observed = self.cluster.observed();
+        let (mut observed, mut unwritten) = (self.cluster.observed(), Vec::new());
         let (gathered, mut extras, result) = block_on(async {
             let kafka = self.cluster.kafka();
             let mut session = Session {
@@ -104,6 +108,7 @@ impl Prepared {
                 runs: 0,
                 gathered: Gathered::new(&options),
                 real_runs: Vec::new(),
+                unwritten: &mut unwritten,
                 extras: Extras { bench, ..Extras::default() },
             };
             let result = AssertUnwindSafe(session.run_all()).catch_unwind().await;
@@ -148,7 +153,7 @@ impl Prepared {
         }
         let mut artifact = artifact(&mut self.scenario, warnings, &campaign, extras, version);
         artifact.run.id = self.id;
-        (Ok(Measured { scenario: self.scenario, campaign, artifact, observed }), created.left())
+        (Ok(Measured { scenario: self.scenario, campaign, artifact, observed, unwritten }), created.left())
     }
 }
 
@@ -183,7 +188,7 @@ impl Session<'_> {
                     .await?
                 }
             };
-            self.keep(&run, number, (variant, place))?;
+            self.keep(&run, number, (variant, place));
             if run.stopped.is_some() {
                 break;
             }
@@ -216,7 +221,7 @@ impl Session<'_> {
     }
 
     /// Adds a run to the campaign, and writes its histograms.
-    fn keep(&mut self, run: &Run, number: usize, (variant, place): (usize, usize)) -> Result<(), String> {
+    fn keep(&mut self, run: &Run, number: usize, (variant, place): (usize, usize)) {
         let (judgement, plan) = (Judgement::of(run), &run.workload.plan);
         let (end, firings) = (judgement.end(&self.prepared.scenario, place), firings(run));
         let sample = Sample::of(plan, &end, &firings).filter(|_| run.stopped.is_none());
@@ -229,12 +234,16 @@ impl Session<'_> {
             ((plan.label.clone(), topic.name.to_string()), settings.entries.clone())
         }));
         let began = SystemTime::now() - self.machine.platform.clock().now().mono.since(run.schedule.origin);
+        let named = |path: &Path, error| io::Error::other(format!("{}: {error}", path.display()));
         let write = |(name, log): (&str, Vec<u8>)| {
-            std::fs::write(self.folder.join(format!("{name}-{}.hlog", number + 1)), log)
+            let path = self.folder.join(format!("{name}-{}.hlog", number + 1));
+            // A part of a log would pass for that of a shorter run.
+            fs::write(&path, log)
+                .inspect_err(|_| _ = fs::remove_file(&path))
+                .map_err(|error| named(&path, error))
         };
-        run.logs(began)
-            .and_then(|logs| logs.into_iter().try_for_each(write))
-            .map_err(|error| format!("{}: {error}", self.folder.display()))
+        let logs = run.logs(began).map_err(|error| named(self.folder, error));
+        self.unwritten.extend(logs.and_then(|logs| logs.into_iter().try_for_each(write)).err());
     }
 
     /// Each step is a run of its own, on new topics. Returns the last one that the budget has not cut short.
@@ -253,7 +262,17 @@ impl Session<'_> {
             step.run.duration *= if confirms { HOLD } else { 1 };
             let name =
                 format!("{} step {} at {}", plan.label, steps.len() + 1, format::rate(requested_per_second));
-            let run = self.run(step, seed, STEP_GRACE, name.trim_start()).await?;
+            let run = match self.run(step, seed, STEP_GRACE, name.trim_start()).await {
+                Ok(run) => run,
+                Err(why) => {
+                    // The steps so far are a result too.
+                    let Some(mut last) = last else { return Err(why) };
+                    last.stopped = Some(format!("a later step could not be made: {why}"));
+                    let found = search.result(&plan.label, bound, steps);
+                    self.extras.bench.searches.push(RateSearch { limit: Limit::Stopped, ..found });
+                    return Ok(last);
+                }
+            };
             let judgement = Judgement::of(&run);
             let failure = failure(bound, &judgement, confirms);
             let is_cut_short = matches!(failure, Some((_, Limit::ByteBudget)));

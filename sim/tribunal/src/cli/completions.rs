@@ -24,10 +24,7 @@ pub(super) struct Arguments {
 
 /// Prints the script.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
-    // The generator panics if a write fails, so it does not get a pipe that can close.
-    let mut script = Vec::new();
-    clap_complete::generate(arguments.shell, &mut offered(arguments.shell), "tribunal", &mut script);
-    streams.out.write_all(&script)?;
+    clap_complete::generate(arguments.shell, &mut offered(arguments.shell), "tribunal", streams.out);
     Ok(Exit::Met)
 }
 

@@ -63,10 +63,10 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         };
         let stop = Arc::new(Notify::new());
         let asked = Arc::clone(&stop);
-        super::serve::on_interrupt(move || {
+        super::signals::on_stop(move || {
             asked.notify_one();
             true
-        });
+        })?;
         let Err(failed) = worker.run_until(stop.notified()).await else { return Ok(Exit::Met) };
         writeln!(streams.err, "tribunal: {}", one_line(&failed.to_string()))?;
         Ok(if failed.connector.is_some() { Exit::NotMet } else { Exit::Usage })

@@ -1,12 +1,13 @@
 //! The files of a run.
 
-use std::fs;
+use std::fs::{self, File, TryLockError};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
+use quick_junit::TestSuite;
 use tribunal_results::artifact::RunArtifact;
 
-use super::limits;
+use super::{Streams, junit, limits};
 
 /// Where the files of a run go when nobody says otherwise.
 pub(super) const FOLDER: &str = "tribunal-out";
@@ -43,9 +44,39 @@ pub(super) fn check_writable(folder: &Path) -> io::Result<()> {
     if folder.is_file() {
         return Err(io::Error::other(format!("{} is a file, not a directory", folder.display())));
     }
-    fs::create_dir_all(folder).map_err(|error| named(folder, &error))?;
+    make_folder(folder)?;
     let probe = put_temporary(folder, "")?;
     fs::remove_file(&probe).map_err(|error| named(&probe, &error))
+}
+
+/// Makes a folder with its parents.
+pub(super) fn make_folder(folder: &Path) -> io::Result<()> {
+    fs::create_dir_all(folder).map_err(|error| named(folder, &error))
+}
+
+/// Keeps other commands out of a folder until it is dropped or the process ends.
+#[must_use]
+pub(super) struct Claim {
+    _lock: Option<File>,
+}
+
+/// [`check_writable`], and the folder is then that of this command alone.
+pub(super) fn claim(folder: &Path) -> io::Result<Claim> {
+    check_writable(folder)?;
+    lock(folder)
+}
+
+/// Claims a folder without making it.
+pub(super) fn lock(folder: &Path) -> io::Result<Claim> {
+    // Not every system can open a directory, and not every file system of a cluster can lock.
+    let lock = File::open(folder).ok();
+    match lock.as_ref().map(File::try_lock) {
+        Some(Err(TryLockError::WouldBlock)) => Err(io::Error::other(format!(
+            "another tribunal command is using {}; wait until it has ended, or give each its own --out",
+            folder.display()
+        ))),
+        _ => Ok(Claim { _lock: lock }),
+    }
 }
 
 /// Writes a file under a name that no other process uses, and returns its path. The process id is not enough: processes in
@@ -56,17 +87,38 @@ pub(super) fn put_temporary(folder: &Path, text: &str) -> io::Result<PathBuf> {
     put_new(&path, text).map(|()| path)
 }
 
-/// Writes `report.html`, `run.json` and `junit.xml` into `folder`.
-pub(super) fn write(folder: &Path, (artifact, page): (&RunArtifact, &str), junit: &str) -> io::Result<()> {
-    fs::create_dir_all(folder).map_err(|error| named(folder, &error))?;
-    put(&folder.join(REPORT), page)?;
-    put(&folder.join("run.json"), &artifact.to_json())?;
-    put(&folder.join("junit.xml"), junit)
+/// Writes `report.html`, its data under the given name, and `junit.xml` into `folder`, as many of them as it can. Returns the path of
+/// the report if that was written. The errors follow the verdict.
+pub(super) fn write(
+    folder: &Path,
+    page: &str,
+    (name, json): (&str, &str),
+    mut suites: Vec<TestSuite>,
+    streams: &mut Streams<'_>,
+) -> Option<PathBuf> {
+    if !streams.note_written(make_folder(folder)) {
+        return None;
+    }
+    let report = folder.join(REPORT);
+    let has_report = streams.note_written(put(&report, page));
+    streams.note_written(put(&folder.join(name), json));
+    suites.extend(junit::undelivered(&streams.failures));
+    streams.note_written(put(&folder.join("junit.xml"), &junit::document(suites)));
+    has_report.then_some(report)
 }
 
 /// Writes one file.
 pub(super) fn put(path: &Path, text: &str) -> io::Result<()> {
-    fs::write(path, text).map_err(|error| named(path, &error))
+    File::create(path).and_then(|file| fill(file, path, text)).map_err(|error| named(path, &error))
+}
+
+/// Leaves no part of a file: it would pass for the whole, or be in the way of the next attempt. A link, a pipe or a device stays.
+fn fill(mut file: File, path: &Path, text: &str) -> io::Result<()> {
+    file.write_all(text.as_bytes()).inspect_err(|_| {
+        if path.symlink_metadata().is_ok_and(|found| found.is_file()) {
+            _ = fs::remove_file(path);
+        }
+    })
 }
 
 /// Sees whether [`put_new`] can write there: not after an hour of runs.
@@ -77,7 +129,7 @@ pub(super) fn check_new(path: &Path) -> io::Result<()> {
 
 /// Writes one file, and replaces none.
 pub(super) fn put_new(path: &Path, text: &str) -> io::Result<()> {
-    let written = fs::File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
+    let written = File::create_new(path).and_then(|file| fill(file, path, text));
     written.map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => already_exists(path),
         _ => named(path, &error),

@@ -43,18 +43,33 @@ pub(super) fn suites(artifact: &RunArtifact, exit: Exit, replayed: Option<&str>)
 
 /// The suite of a scenario that did not run.
 pub(super) fn not_run(file: &str, exit: Exit) -> TestSuite {
-    let mut suite = TestSuite::new(format!("{file}: expectations"));
-    suite.add_test_case(without_verdict(exit));
+    ended(&format!("{file}: expectations"), exit, None)
+}
+
+/// A suite that explains an exit code for which there is no verdict.
+pub(super) fn ended(name: &str, exit: Exit, problem: Option<&str>) -> TestSuite {
+    let mut case = without_verdict(exit);
+    if let Some(problem) = problem {
+        case.status.set_description(problem);
+    }
+    let mut suite = TestSuite::new(name);
+    suite.add_test_case(case);
     suite
 }
 
-/// The suite of a `merge` that refuses its shards.
-pub(super) fn not_merged(problem: &str) -> TestSuite {
-    let mut case = without_verdict(Exit::Usage);
-    case.status.set_description(problem);
-    let mut suite = TestSuite::new("tribunal merge");
-    suite.add_test_case(case);
-    suite
+/// A suite with what has failed beside the verdict, if anything has.
+pub(super) fn undelivered<'a>(failures: impl IntoIterator<Item = &'a String>) -> Option<TestSuite> {
+    let failures: Vec<&str> = failures.into_iter().map(String::as_str).collect();
+    let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+    status.set_message(*failures.first()?).set_description(failures.join("\n"));
+    let mut suite = TestSuite::new("tribunal");
+    suite.add_test_case(TestCase::new("the result is written", status));
+    Some(suite)
+}
+
+/// Whether no case has a failure or an error.
+pub(super) fn is_green(suites: &[TestSuite]) -> bool {
+    suites.iter().all(|suite| suite.failures + suite.errors == 0)
 }
 
 pub(super) fn without_verdict(exit: Exit) -> TestCase {

@@ -12,7 +12,7 @@ use tribunal_sim::campaign::swarm;
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::report::swarm::in_words;
 
-use super::{Streams, outcome};
+use super::{Streams, outcome, signals};
 
 /// The arguments of `tribunal known-bugs`.
 #[derive(Args, Debug)]
@@ -45,8 +45,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let asked = |bug: &&str| arguments.bugs.is_empty() || arguments.bugs.iter().any(|it| it == bug);
     let bugs: Vec<&str> = swarm::known_bugs().filter(asked).collect();
     let numbers: Vec<u64> = arguments.worlds.clone().collect();
-    let (jobs, stop) =
-        (arguments.jobs.map_or_else(outcome::cores, NonZeroUsize::get), outcome::stop_on_interrupt());
+    let (jobs, stop) = (arguments.jobs.map_or_else(outcome::cores, NonZeroUsize::get), signals::stop_flag()?);
     let width = bugs.iter().map(|bug| bug.len()).max().unwrap_or_default();
     let line = |bug: &str, world: &str, finding: &str| format!("{bug:width$}  {world:>11}  {finding}\n");
     if !arguments.json {

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
 
 use clap::Args;
 use tribunal_sim::campaign::verdict::Exit;
@@ -13,7 +12,7 @@ use tribunal_sim::campaign::{CampaignOptions, Gathered, Shard};
 
 use super::outcome::{self, Output, Places};
 use super::shard_file::Head;
-use super::{Loaded, Streams, junit, shard_set, swarm};
+use super::{Loaded, Streams, shard_set, signals, swarm};
 
 /// The arguments of `tribunal merge`.
 #[derive(Args, Debug)]
@@ -50,23 +49,9 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if swarm::has_shards_in(&arguments.folders) {
         return swarm::merge(&arguments.folders, &output.for_swarm(&arguments.shrinking)?, streams);
     }
-    let merged = merge(&arguments.folders, streams);
-    let merged = merged.and_then(|merged| output.check(output.out.as_deref()).map(|()| merged));
-    let Merged { first, first_path, loaded, gathered } = match merged {
-        Ok(merged) => merged,
-        Err(problem) => {
-            let problem = problem.to_string();
-            let exit = super::refuse(streams, &problem)?;
-            return outcome::conclude(
-                output,
-                exit,
-                &AtomicBool::new(false),
-                vec![junit::not_merged(&problem)],
-            );
-        }
-    };
-    let stop = outcome::stop_on_interrupt();
-    let mut suites = Vec::new();
+    let Merged { first, first_path, loaded, gathered } = merge(&arguments.folders, streams)?;
+    let _claim = output.check(output.out.as_deref())?;
+    let stop = signals::stop_flag()?;
     // This machine may have another file of that name, or none.
     let is_here = first.scenario != "-"
         && crate::library::find(Path::new(&first.scenario))
@@ -75,8 +60,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let places = Places { folder: output.out.clone(), scenario: Some(file), notes: Vec::new() };
     let mut campaign = gathered.campaign();
     tribunal_sim::campaign::prove(&loaded.0, &mut campaign, &tribunal_sim::run::run_for_campaign);
-    let exit = outcome::judge(output, places, &loaded, &campaign, &stop, &mut suites, streams)?;
-    outcome::conclude(output, exit, &stop, suites)
+    let exit = outcome::judge(output, places, &loaded, &campaign, &stop, streams)?;
+    Ok(outcome::conclude(exit, &stop))
 }
 
 /// Reads the shards in these folders. It is an error if they are not one whole campaign.

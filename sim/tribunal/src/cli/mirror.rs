@@ -85,10 +85,10 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     // It has no permits, so every flow waits until it is closed, also from the thread of a signal.
     let stop = Arc::new(Semaphore::new(0));
     let asked = Arc::clone(&stop);
-    super::serve::on_interrupt(move || {
+    super::signals::on_stop(move || {
         asked.close();
         true
-    });
+    })?;
     let run = async |flow: &FlowConfig| {
         let [source, target] = clusters(&config, flow);
         let ended =

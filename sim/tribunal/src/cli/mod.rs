@@ -1,8 +1,8 @@
 //! The command line.
 //!
 //! stdout carries the result and nothing else: text, or with `--json` one document. Progress, warnings and errors go
-//! to stderr. Files are only written under `--out`. The exit codes are those of [`Exit`]. Commands write to the
-//! streams they are given, so that they can be tested; this file opens the real ones.
+//! to stderr. Files are only written under `--out`. The exit codes are those of [`Exit`]. Commands print through
+//! [`streams`], take signals through [`signals`], and end in [`ending`].
 
 #![expect(clippy::disallowed_methods, reason = "no run reaches the command line")]
 
@@ -20,6 +20,7 @@ mod control;
 mod cost;
 mod demo;
 mod doctor;
+mod ending;
 mod error_meanings;
 mod explain;
 mod figures;
@@ -48,7 +49,9 @@ mod shard;
 mod shard_file;
 mod shard_set;
 mod shrink;
+mod signals;
 mod starter;
+mod streams;
 mod style;
 mod survey;
 mod swarm;
@@ -57,13 +60,15 @@ mod text;
 mod warnings;
 mod words;
 
-use std::io::{self, Write};
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::parser::ValueSource;
+use clap::{ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use ending::Delivery;
 use printable::Printable;
+use streams::{Stream, Streams};
 use style::Style;
 use tribunal_scenario::{Diagnostic, Diagnostics, Scenario};
 use tribunal_sim::campaign::verdict::Exit;
@@ -163,53 +168,66 @@ enum Command {
     Hashes(doctor::HashesArguments),
 }
 
-/// The streams of a command and how to draw on them.
-struct Streams<'a> {
-    out: &'a mut dyn Write,
-    err: &'a mut dyn Write,
-    /// Style of stdout.
-    style: Style,
-    /// Style of stderr.
-    err_style: Style,
-}
-
-impl Streams<'_> {
-    /// Writes to stdout at once. A reader that has closed the pipe, such as `head`, does not change the exit code.
-    fn show(&mut self, text: &str) -> io::Result<()> {
-        match self.out.write_all(text.as_bytes()).and_then(|()| self.out.flush()) {
-            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-            written => written,
+impl Command {
+    /// Whether its product is what it prints, and not a verdict, a file or a service. `has` says whether an option was given.
+    fn is_printed(&self, has: impl Fn(&str) -> bool) -> bool {
+        match self {
+            Command::Demo(_)
+            | Command::Run(_)
+            | Command::Merge(_)
+            | Command::Trial(_)
+            | Command::Try(_)
+            | Command::Bench(_)
+            | Command::Swarm(_)
+            | Command::New(_)
+            | Command::Serve(_)
+            | Command::Connect(_)
+            | Command::Mirror(_) => ["json", "print", "dry_run", "status"].into_iter().any(has),
+            Command::Shrink(arguments) => arguments.out().is_none(),
+            _ => true,
         }
     }
 }
 
 /// Runs the command line of this process.
 pub(crate) fn main() -> ExitCode {
-    let cli = Cli::parse();
-    let (mut out, mut err) = (Printable(io::stdout().lock()), Printable(io::stderr()));
-    let style = Style::of(&io::stdout());
-    let err_style = Style::of(&io::stderr());
-    let mut streams = Streams { out: &mut out, err: &mut err, style, err_style };
-    let exit = catch_unwind(AssertUnwindSafe(|| execute(cli.command, &mut streams)));
-    let exit = match exit {
-        Ok(Ok(exit)) => exit,
-        // Whoever closed the pipe has seen enough.
-        Ok(Err(error)) if error.kind() == io::ErrorKind::BrokenPipe => Exit::Met,
-        Ok(Err(error)) => {
-            // If stderr is gone, too, there is nobody to tell.
-            let _ = writeln!(streams.err, "tribunal: {error}");
-            Exit::Usage
-        }
-        Err(_) => {
-            let _ = writeln!(io::stderr(), "tribunal: this is a bug in tribunal; see the messages above.");
-            Exit::Internal
+    signals::survive_size_limit();
+    let exit = match Cli::command().try_get_matches().and_then(|matches| deliver(&matches)) {
+        Ok(exit) => exit,
+        Err(error) if error.use_stderr() => error.exit(),
+        Err(help) => {
+            streams::try_out(|| help.print());
+            ending::exit(Exit::Met, streams::lost_output().is_none())
         }
     };
     ExitCode::from(exit.code())
 }
 
+fn deliver(matches: &ArgMatches) -> Result<Exit, clap::Error> {
+    let command = Cli::from_arg_matches(matches)?.command;
+    let (name, options) = matches.subcommand().unwrap_or(("", matches));
+    let has = |option: &str| {
+        options.ids().any(|id| id == option) && options.value_source(option) == Some(ValueSource::CommandLine)
+    };
+    let junit = (has("junit") && !has("dry_run")).then(|| options.get_one::<PathBuf>("junit")).flatten();
+    let delivery = Delivery {
+        command: &format!("tribunal {name}"),
+        junit: junit.map(PathBuf::as_path),
+        is_printed: command.is_printed(has),
+    };
+    let mut streams = Streams {
+        out: &mut streams::out(),
+        err: &mut Printable(Stream::Err),
+        style: Style::of(&io::stdout()),
+        err_style: Style::of(&io::stderr()),
+        suites: Vec::new(),
+        failures: Vec::new(),
+    };
+    Ok(delivery.of(|streams| execute(command, streams), &mut streams))
+}
+
 fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
-    let exit = match command {
+    match command {
         Command::Demo(how) => demo::execute(&how, streams),
         Command::Run(arguments) => run::execute(&arguments, streams),
         Command::Merge(arguments) => merge::execute(&arguments, streams),
@@ -233,9 +251,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::Completions(arguments) => completions::execute(&arguments, streams),
         Command::Trace(arguments) => doctor::trace(&arguments, streams),
         Command::Hashes(arguments) => doctor::hashes(&arguments, streams),
-    }?;
-    streams.show("")?;
-    Ok(exit)
+    }
 }
 
 fn schema(streams: &mut Streams<'_>) -> io::Result<Exit> {

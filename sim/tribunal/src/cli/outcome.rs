@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::{Args, ValueEnum};
@@ -18,8 +17,8 @@ use tribunal_sim::judge::exhibit;
 use tribunal_sim::{campaign, report};
 
 use super::progress::Trying;
-use super::style::{Style, hanging};
-use super::{Loaded, Streams, alerts, files, junit, new, swarm, text};
+use super::style::hanging;
+use super::{Loaded, Streams, alerts, ending, files, junit, new, swarm, text};
 
 /// What somebody wants to have of a campaign.
 #[derive(Args, Clone, Default, Debug)]
@@ -110,36 +109,26 @@ impl Output {
     }
 
     /// Sees whether the files can be written and the alert rules are valid: not after an hour of runs.
-    pub(super) fn check(&self, folder: Option<&Path>) -> io::Result<()> {
+    pub(super) fn check(&self, folder: Option<&Path>) -> io::Result<Option<files::Claim>> {
         if !self.alerts.is_empty() {
             tribunal_alerts::check(&alerts::load(&self.alerts)?).map_err(io::Error::other)?;
         }
-        if self.no_report {
-            Ok(())
-        } else {
-            files::check_writable(folder.unwrap_or(Path::new(files::FOLDER)))
-        }
+        claim(folder, self.no_report)
+    }
+}
+
+/// Claims the folder that somebody has named for a report. A default folder is named after its content, so it needs no claim.
+pub(super) fn claim(folder: Option<&Path>, no_report: bool) -> io::Result<Option<files::Claim>> {
+    match folder {
+        _ if no_report => Ok(None),
+        Some(folder) => files::claim(folder).map(Some),
+        None => files::check_writable(Path::new(files::FOLDER)).map(|()| None),
     }
 }
 
 /// So many runs at the same time, unless somebody says otherwise.
 pub(super) fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, NonZeroUsize::get)
-}
-
-/// The first Ctrl-C raises the flag, the second ends the process.
-pub(super) fn stop_on_interrupt() -> Arc<AtomicBool> {
-    let stop = Arc::new(AtomicBool::new(false));
-    let raised = Arc::clone(&stop);
-    let handler = move || {
-        if raised.swap(true, Ordering::Relaxed) {
-            std::process::exit(i32::from(Exit::Interrupted.code()));
-        }
-        tribunal_sim::run::interrupt();
-    };
-    // Without a handler Ctrl-C ends the process at once: less, and still right.
-    let _ = ctrlc::set_handler(handler);
-    stop
 }
 
 /// Where the files of a campaign go, where its scenario is, and what else is to be said of it.
@@ -167,11 +156,10 @@ pub(super) fn judge(
     loaded: &Loaded,
     campaign: &Campaign,
     stop: &AtomicBool,
-    suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
     let artifact = report::artifact(&loaded.0, &loaded.1, campaign, crate::version::VERSION);
-    present(output, places, loaded, Judged { campaign, deciding: campaign, artifact }, stop, suites, streams)
+    present(output, places, loaded, Judged { campaign, deciding: campaign, artifact }, stop, streams)
 }
 
 /// The same, where the artifact is made already.
@@ -181,7 +169,6 @@ pub(super) fn present(
     (scenario, warnings): &Loaded,
     Judged { campaign, deciding, mut artifact }: Judged<'_>,
     stop: &AtomicBool,
-    suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
     let gates: Vec<_> = output.fail_on.iter().map(|what| what.gate().judge(&artifact)).collect();
@@ -190,34 +177,33 @@ pub(super) fn present(
     let mut exit =
         verdict::exit(scenario, if has_failed { campaign } else { deciding }, &artifact.expectations);
     let folder = (!output.no_report).then(|| places.folder.unwrap_or_else(|| files::folder_of(&artifact)));
-    let report = folder.as_ref().map(|folder| folder.join(files::REPORT));
-    let replayed = report.as_ref().map(|report| report.display().to_string()).or(places.scenario);
-    let (style, file) = (streams.style, scenario.file_name.as_str());
-    let draw = |part: fn(&text::Page<'_>, Style) -> String, artifact: &RunArtifact, exit, meaning| {
-        let (report, replayed) = (report.as_deref(), replayed.as_deref());
-        part(&text::Page { artifact, file, report, replayed, exit, meaning }, style)
+    let replayed_from = |report: Option<&Path>| {
+        report.map(|report| report.display().to_string()).or_else(|| places.scenario.clone())
     };
-    let mut evaluated = Ok(());
+    let (style, file) = (streams.style, scenario.file_name.as_str());
     if !output.alerts.is_empty() && !campaign.partial {
         let interval = output.scrape_interval.unwrap_or(alerts::SCRAPE_INTERVAL);
-        evaluated = alerts::load(&output.alerts).map(|rules| {
-            artifact.alerts =
-                campaign::try_alerts(scenario, campaign, (&rules, interval), output.jobs(scenario), stop);
-        });
+        match alerts::load(&output.alerts) {
+            Ok(rules) => {
+                artifact.alerts =
+                    campaign::try_alerts(scenario, campaign, (&rules, interval), output.jobs(scenario), stop);
+            }
+            Err(error) => streams.failures.push(error.to_string()),
+        }
     }
-    // The search for advice can take longer than the campaign, so the verdict comes first. The files are written even if it
-    // cannot be shown.
-    let mut shown = Ok(());
+    // The search for advice can take longer than the campaign, so the verdict comes first.
+    let replayed = replayed_from(folder.as_ref().map(|folder| folder.join(files::REPORT)).as_deref());
     if !output.json {
-        shown = streams.show(&draw(|page, style| page.verdict(style), &artifact, exit, None));
+        let replayed = replayed.as_deref();
+        let page = text::Page { artifact: &artifact, file, report: None, replayed, exit, meaning: None };
+        streams.show(&page.verdict(style))?;
     }
     let mut remarks = super::warnings::in_short(scenario, warnings, streams.err_style);
     remarks.extend(
         places.notes.iter().map(|note| format!("note: {}\n", hanging(note, 2, streams.err_style.width))),
     );
     if !remarks.is_empty() {
-        // Remarks that nobody reads are no reason to lose the result.
-        let _ = writeln!(streams.err, "{remarks}");
+        writeln!(streams.err, "{remarks}")?;
     }
     report_failures(scenario, campaign, &artifact, replayed.as_deref(), streams)?;
     // Nobody wrote the expectations of a trial.
@@ -234,20 +220,22 @@ pub(super) fn present(
             artifact.advice = advice;
         }
     }
-    if let Some(folder) = &folder {
-        files::write(
-            folder,
-            (&artifact, &tribunal_reports::render(&artifact)),
-            &junit::document(junit::suites(&artifact, exit, Some(files::REPORT))),
-        )?;
-    }
-    suites.extend(junit::suites(&artifact, exit, replayed.as_deref()));
-    shown?;
-    evaluated?;
+    let report = folder.and_then(|folder| {
+        let (page, suites) =
+            (tribunal_reports::render(&artifact), junit::suites(&artifact, exit, Some(files::REPORT)));
+        files::write(&folder, &page, ("run.json", &artifact.to_json()), suites, streams)
+    });
+    let replayed = replayed_from(report.as_deref());
+    streams.suites.extend(junit::suites(&artifact, exit, replayed.as_deref()));
     if output.json {
         streams.show(&artifact.to_json())?;
     } else {
-        streams.show(&draw(|page, style| page.conclusion(style), &artifact, exit, meaning))?;
+        let (exit, meaning) = ending::last_line(exit, meaning.unwrap_or(exit.meaning()), streams);
+        let (report, replayed) = (report.as_deref(), replayed.as_deref());
+        streams.show(
+            &text::Page { artifact: &artifact, file, report, replayed, exit, meaning: Some(meaning) }
+                .conclusion(style),
+        )?;
     }
     if let Some(report) = report.filter(|_| output.open == Open::Yes) {
         open(&report, streams)?;
@@ -255,17 +243,9 @@ pub(super) fn present(
     Ok(exit)
 }
 
-/// Ends a command that has judged one campaign or several.
-pub(super) fn conclude(
-    output: &Output,
-    exit: Exit,
-    stop: &AtomicBool,
-    suites: Vec<quick_junit::TestSuite>,
-) -> io::Result<Exit> {
-    if let Some(path) = &output.junit {
-        files::put(path, &junit::document(suites))?;
-    }
-    Ok(if stop.load(Ordering::Relaxed) { exit.gravest(Exit::Interrupted) } else { exit })
+/// The exit code of a command that has judged one campaign or several.
+pub(super) fn conclude(exit: Exit, stop: &AtomicBool) -> Exit {
+    if stop.load(Ordering::Relaxed) { exit.gravest(Exit::Interrupted) } else { exit }
 }
 
 /// Tries what would have prevented the problems, on the real runner; it has a progress line of its own.

@@ -3,7 +3,6 @@
 #![expect(clippy::disallowed_types, reason = "the clock decides only when progress is shown")]
 
 use std::fmt::Display;
-use std::io::Write as _;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -13,7 +12,7 @@ use tribunal_scenario::{Scenario, one_line};
 use tribunal_sim::campaign::{CampaignOptions, Progress};
 use tribunal_sim::run::Watch;
 
-use super::printable::Printable;
+use super::streams::tell;
 
 /// A log gets its first line after so long, so that a short campaign starts with its answer.
 const FIRST_LINE: Duration = Duration::from_secs(5);
@@ -99,7 +98,7 @@ impl Shown {
             bar.set_position(state.load + state.progress.done as u64);
         } else if Instant::now() >= state.next_line {
             state.next_line = Instant::now() + BETWEEN_LINES;
-            log(&format!("{}: {}", self.name, self.words(&state)));
+            tell(&format!("{}: {}", self.name, self.words(&state)));
         }
     }
 
@@ -118,11 +117,6 @@ impl Shown {
             bar.finish_and_clear();
         }
     }
-}
-
-/// Writes a line of progress. Progress that nobody reads is no reason to stop.
-pub(super) fn log(line: &str) {
-    let _ = writeln!(Printable(std::io::stderr()), "{line}");
 }
 
 /// Shows that something is tried, to a person only: nobody knows how many runs it takes.

@@ -22,8 +22,7 @@ use tribunal_sim::run::RunOptions;
 use tribunal_sim::{campaign, report};
 
 use super::case::{Opened, Which};
-use super::printable::Printable;
-use super::{Streams, text};
+use super::{Streams, streams, text};
 
 /// The arguments of `tribunal replay`.
 #[derive(Args, Debug)]
@@ -88,8 +87,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         let log = is_first.swap(false, Ordering::Relaxed).then_some(arguments.log);
         let trace: Option<tribunal_runtime::LineSink> = (log == Some(Log::Full)).then(|| {
             let sink: tribunal_runtime::LineSink = Box::new(|line: &str| {
-                // Whoever closed the pipe has seen enough; the run goes on to its verdict.
-                let _ = writeln!(Printable(io::stdout()), "{line}");
+                let _ = writeln!(streams::out(), "{line}");
             });
             sink
         });
@@ -98,7 +96,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             for cluster_event in
                 outcome.view.cluster_events.iter().filter(|cluster_event| says_something(cluster_event))
             {
-                let _ = writeln!(Printable(io::stdout()), "{}", line(cluster_event));
+                let _ = writeln!(streams::out(), "{}", line(cluster_event));
             }
         }
         outcome

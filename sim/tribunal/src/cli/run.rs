@@ -21,7 +21,7 @@ use super::progress::Shown;
 use super::scheduler::Asked;
 use super::search::{Searcher, Wanted};
 use super::shard_file::Head;
-use super::{Loaded, Streams, files, junit, new, select, shard};
+use super::{Loaded, Streams, files, junit, new, select, shard, signals};
 
 /// The arguments of `tribunal run`.
 #[derive(Args, Debug)]
@@ -110,9 +110,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if let (Some(asked), Some(out)) = (arguments.shard, &output.out) {
         return share(arguments, asked, out, streams);
     }
-    let stop = outcome::stop_on_interrupt();
+    let stop = signals::stop_flag()?;
     let mut exit = Exit::Met;
-    let mut suites = Vec::new();
     for (index, file) in arguments.files.iter().enumerate() {
         if index > 0 && !output.json {
             streams.show("\n")?;
@@ -123,21 +122,21 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             _ => out.join(format!("{:02}-{}", index + 1, files::stem(&file.to_string_lossy()))),
         });
         exit = exit.gravest(match super::load_quietly(file, streams)? {
-            Some(loaded) => {
-                judge((how, &arguments.search), folder, loaded, Vec::new(), &stop, &mut suites, streams)?
-            }
+            Some(loaded) => judge((how, &arguments.search), folder, loaded, Vec::new(), &stop, streams)?,
             None => {
-                suites.push(junit::not_run(&file.to_string_lossy(), Exit::Usage));
+                streams.suites.push(junit::not_run(&file.to_string_lossy(), Exit::Usage));
                 Exit::Usage
             }
         });
         if stop.load(Ordering::Relaxed) {
             let others = arguments.files[index + 1..].iter();
-            suites.extend(others.map(|file| junit::not_run(&file.to_string_lossy(), Exit::Interrupted)));
+            streams
+                .suites
+                .extend(others.map(|file| junit::not_run(&file.to_string_lossy(), Exit::Interrupted)));
             break;
         }
     }
-    outcome::conclude(output, exit, &stop, suites)
+    Ok(outcome::conclude(exit, &stop))
 }
 
 /// Runs one share of a campaign.
@@ -159,7 +158,7 @@ fn share(arguments: &Arguments, asked: Asked, out: &Path, streams: &mut Streams<
         Ok(options) => options,
         Err(problem) => return super::refuse(streams, &problem.to_string()),
     };
-    let stop = outcome::stop_on_interrupt();
+    let stop = signals::stop_flag()?;
     shard::execute(out, shard, arguments.resume, &loaded, &options, &stop, streams)
 }
 
@@ -170,18 +169,10 @@ pub(super) fn loaded(
     notes: Vec<String>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    let stop = outcome::stop_on_interrupt();
-    let mut suites = Vec::new();
-    let exit = judge(
-        (how, &Wanted::default()),
-        how.output.out.clone(),
-        loaded.clone(),
-        notes,
-        &stop,
-        &mut suites,
-        streams,
-    )?;
-    outcome::conclude(&how.output, exit, &stop, suites)
+    let stop = signals::stop_flag()?;
+    let exit =
+        judge((how, &Wanted::default()), how.output.out.clone(), loaded.clone(), notes, &stop, streams)?;
+    Ok(outcome::conclude(exit, &stop))
 }
 
 /// Runs a scenario and writes and prints what came of it; its files go to `folder` if somebody said so.
@@ -191,23 +182,22 @@ fn judge(
     loaded: Loaded,
     mut notes: Vec<String>,
     stop: &AtomicBool,
-    suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
     let (name, of_file) = (loaded.0.file_name.clone(), loaded.0.run.network);
     let Some(loaded) = how.apply(loaded, streams)? else {
-        suites.push(junit::not_run(&name, Exit::Usage));
+        streams.suites.push(junit::not_run(&name, Exit::Usage));
         return Ok(Exit::Usage);
     };
     let (loaded, scenario) = (&loaded, &loaded.0);
     let options = match options(how, scenario) {
         Ok(options) => options,
         Err(problem) => {
-            suites.push(junit::not_run(&scenario.file_name, Exit::Usage));
+            streams.suites.push(junit::not_run(&scenario.file_name, Exit::Usage));
             return super::refuse(streams, &problem.to_string());
         }
     };
-    how.output.check(folder.as_deref())?;
+    let _claim = how.output.check(folder.as_deref())?;
     let (network, terminal) = (how.on.network, streams.err_style.terminal);
     match (Searcher { loaded, options: &options, network, stop, terminal }).search(wanted) {
         Some(Ok(found)) => {
@@ -215,10 +205,10 @@ fn judge(
             let places = Places { folder, notes, scenario: None };
             let judged =
                 Judged { campaign: &found.campaign, deciding: &found.deciding, artifact: found.artifact };
-            return outcome::present(&how.output, places, &found.loaded, judged, stop, suites, streams);
+            return outcome::present(&how.output, places, &found.loaded, judged, stop, streams);
         }
         Some(Err((exit, problem))) => {
-            suites.push(junit::not_run(&name, exit));
+            streams.suites.push(junit::not_run(&name, exit));
             return super::refuse(streams, &problem).map(|_| exit);
         }
         None => {}
@@ -238,7 +228,7 @@ fn judge(
             name != new::TRIAL && name != "-" && scenario.run.network == of_file && how.kafka.is_none()
         }),
     };
-    outcome::judge(&how.output, places, loaded, &campaign, stop, suites, streams)
+    outcome::judge(&how.output, places, loaded, &campaign, stop, streams)
 }
 
 fn options(how: &How, scenario: &Scenario) -> Result<CampaignOptions, select::BadSelection> {

@@ -11,14 +11,15 @@ use tribunal_engine::driver::real::{FileLimit, Publish};
 use tribunal_engine::id::NodeId;
 use tribunal_exporter::{Board, Server};
 use tribunal_serve::{
-    ClusterPlan, Data, Ending, Interrupt, Interrupts, Level, NodePlan, Open, Problem, Running, Secured,
-    ServeError, ServerProperties, Wake, hear_at, start_log, use_small_pages,
+    ClusterPlan, Data, Ending, Level, NodePlan, Open, Problem, Running, Secured, ServeError,
+    ServerProperties, Wake, hear_at, start_log, use_small_pages,
 };
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_stage::{Access, Dependency, Options};
 
 use super::Streams;
 use super::registry::Served;
+use super::signals::on_stop;
 
 /// The arguments of `tribunal serve`.
 #[derive(Args, Debug)]
@@ -286,9 +287,9 @@ fn properties(arguments: &Arguments, problems: &mut Vec<Problem>) -> io::Result<
     Ok(properties)
 }
 
-/// [`on_interrupt`], and with `while_stdin` the end of stdin calls `stop` too.
+/// [`on_stop`], and with `while_stdin` the end of stdin calls `stop` too.
 pub(super) fn on_end(while_stdin: bool, stop: impl Fn() -> bool + Clone + Send + 'static) -> io::Result<()> {
-    on_interrupt(stop.clone());
+    on_stop(stop.clone())?;
     if while_stdin {
         std::thread::Builder::new().name("stdin".to_owned()).spawn(move || {
             // An error ends it too.
@@ -297,21 +298,4 @@ pub(super) fn on_end(while_stdin: bool, stop: impl Fn() -> bool + Clone + Send +
         })?;
     }
     Ok(())
-}
-
-/// The first Ctrl-C or SIGTERM calls `stop`, which says whether anybody heard. A later one ends the process.
-pub(super) fn on_interrupt(stop: impl Fn() -> bool + Send + 'static) {
-    let interrupts = Interrupts::default();
-    let handler = move || {
-        let ends = match interrupts.hear() {
-            Interrupt::Stop => !stop(),
-            Interrupt::Echo => false,
-            Interrupt::End => true,
-        };
-        if ends {
-            std::process::exit(i32::from(Exit::Interrupted.code()));
-        }
-    };
-    // Without a handler a signal ends the process at once: as a crash does, after which the logs are checked.
-    let _ = ctrlc::set_handler(handler);
 }

@@ -17,7 +17,7 @@ use tribunal_sim::report;
 
 use super::case::{Opened, Which};
 use super::progress::Trying;
-use super::{Streams, files, outcome};
+use super::{Streams, files, outcome, signals};
 
 const ONLY_WHAT_HAPPENS: &str =
     "A failure caused by something that does not happen (`happens`, `breaks`) cannot be shrunk";
@@ -54,7 +54,8 @@ pub(super) struct Arguments {
 }
 
 impl Arguments {
-    fn out(&self) -> Option<&Path> {
+    /// The file for the scenario; `None` for stdout.
+    pub(super) fn out(&self) -> Option<&Path> {
         self.out.as_deref().filter(|out| *out != Path::new("-"))
     }
 }
@@ -72,7 +73,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if let Some(out) = arguments.out() {
         files::check_new(out)?;
     }
-    let stop = outcome::stop_on_interrupt();
+    let stop = signals::stop_flag()?;
     let shown = Trying::new("shrinking", streams.err_style.terminal);
     let shrinker = Shrinker {
         runner: &tribunal_sim::run::run_for_campaign,
@@ -179,10 +180,10 @@ fn write(
     let origin =
         format!("In seed {} of {}{with}, {}.", found.seed, report::file_of(&opened.loaded.0), found.symptom);
     let (lines, text) = described(origin, shrunk);
-    match arguments.out() {
+    // A scenario that cannot be written is printed, so that the search was not in vain.
+    match arguments.out().filter(|out| streams.note_written(files::put_new(out, &text))) {
         None => write!(streams.out, "{text}")?,
         Some(out) => {
-            files::put_new(out, &text)?;
             let file = quoted(&out.to_string_lossy());
             writeln!(streams.out, "{}\n\nCreated {file}.\n\nNext:", lines.join("\n"))?;
             writeln!(streams.out, "  tribunal replay {file}   show the key events")?;

@@ -240,7 +240,7 @@ fn an_interrupted_run_ends_soon_with_what_was_done() {
         assert_eq!(child.try_wait().expect("it can be asked"), None, "it runs");
         thread::sleep(Duration::from_millis(10));
     }
-    let killed = Command::new("kill").args(["-INT", &child.id().to_string()]).status();
+    let killed = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
     assert!(killed.expect("kill runs").success());
     assert_eq!(child.wait().expect("it ends").code(), Some(130));
 }

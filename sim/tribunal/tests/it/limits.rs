@@ -235,7 +235,7 @@ fn a_campaign_takes_no_memory_for_the_seeds_that_it_has_not_run() {
         assert!(said.any(|line| line.contains("this will take about")), "{more}");
         assert!(
             Command::new("kill")
-                .args(["-INT", &child.id().to_string()])
+                .args(["-TERM", &child.id().to_string()])
                 .status()
                 .expect("kill runs")
                 .success()

@@ -33,6 +33,7 @@ mod shrink;
 mod stage;
 mod story;
 mod streams;
+mod surroundings;
 mod survey;
 mod swarm;
 mod terminal;

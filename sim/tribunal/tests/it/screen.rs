@@ -104,7 +104,7 @@ fn interrupted(folder: &Path, more: &[&str]) -> String {
     };
     assert!(said.by_ref().filter_map(seconds).any(|seconds| seconds >= 30), "it shows its progress");
     assert!(
-        Command::new("kill").args(["-INT", &child.id().to_string()]).status().expect("kill runs").success()
+        Command::new("kill").args(["-TERM", &child.id().to_string()]).status().expect("kill runs").success()
     );
     let mut shown = String::new();
     child.stdout.take().expect("a pipe").read_to_string(&mut shown).expect("UTF-8");

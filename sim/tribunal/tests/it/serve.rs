@@ -674,7 +674,7 @@ fn lone_node(folder: &Path) -> (PathBuf, PathBuf) {
 }
 
 /// A port that no other test gets, and that lies below those which the system gives to connections and to `--port 0`.
-fn free_port() -> u16 {
+pub(crate) fn free_port() -> u16 {
     static TAKEN: AtomicU16 = AtomicU16::new(0);
     // Two runs of the tests at the same time begin in different places.
     let first = 20_000 + u16::try_from(std::process::id() % 100).expect("below 100") * 100;

@@ -19,7 +19,7 @@ use tribunal_try::faults::{STANDARD, TrialFile};
 use tribunal_try::{Trial, faults};
 
 pub(super) use self::arguments::Arguments;
-use super::Streams;
+use super::{Streams, files, signals};
 
 async fn run(
     trial: &Rc<Trial>,
@@ -40,15 +40,15 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if arguments.print {
         return streams.show(STANDARD).map(|()| Exit::Met);
     }
+    let file = arguments.trial_file().map_err(io::Error::other)?;
+    let setup = arguments.setup(&file).map_err(io::Error::other)?;
+    let _claim = files::claim(&arguments.out)?;
+    use_small_pages();
+    start_log(Level::Error, false);
     let (stop, mut stopped) = unbounded_channel();
+    signals::on_stop(move || stop.send(()).is_ok())?;
     let mut tell = |text: &str| _ = writeln!(streams.err, "{text}");
     let tried = block_on(async {
-        let file = arguments.trial_file()?;
-        let setup = arguments.setup(&file)?;
-        result::prepare(&arguments.out, arguments.junit.as_deref()).map_err(|error| error.to_string())?;
-        use_small_pages();
-        start_log(Level::Error, false);
-        super::serve::on_interrupt(move || stop.send(()).is_ok());
         let stage = arguments.stage(&file, setup.instances().count(), &mut tell).await?;
         let trial = Trial::start(&stage, setup).await.inspect_err(|_| stage.close())?;
         let result =
@@ -60,13 +60,12 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         stage.close();
         result
     });
-    let junit = arguments.junit.as_deref();
     match tried {
-        Ok(Some(trial)) => result::conclude(&trial, (&arguments.out, junit), arguments.json, streams),
+        Ok(Some(trial)) => result::conclude(&trial, &arguments.out, arguments.json, streams),
         Ok(None) => {
             writeln!(streams.err, "tribunal: interrupted, so there is no verdict")?;
-            result::not_run(Exit::Interrupted, junit)
+            Ok(Exit::Interrupted)
         }
-        Err(problem) => super::refuse(streams, &problem).and_then(|exit| result::not_run(exit, junit)),
+        Err(problem) => Err(io::Error::other(problem)),
     }
 }

@@ -1,32 +1,16 @@
 //! What `tribunal try` prints and writes.
 
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use tribunal_results::application::{ApplicationTrial, Verdict};
 use tribunal_sim::campaign::verdict::Exit;
 
-use crate::cli::style::{Style, hanging, pad};
-use crate::cli::{Streams, files, junit};
+use crate::cli::style::{hanging, pad};
+use crate::cli::{Streams, ending, files};
 
-const FILES: [&str; 3] = ["report.html", "try.json", "junit.xml"];
 const FAULTS_MAX: usize = 40;
-
-/// Fails before the trial, and not after it, if its files cannot be written.
-pub(super) fn prepare(folder: &Path, junit: Option<&Path>) -> io::Result<()> {
-    files::check_writable(folder)?;
-    junit
-        .and_then(Path::parent)
-        .filter(|parent| !parent.as_os_str().is_empty())
-        .map_or(Ok(()), files::check_writable)
-}
-
-pub(super) fn not_run(exit: Exit, junit: Option<&Path>) -> io::Result<Exit> {
-    junit
-        .map_or(Ok(()), |path| files::put(path, &junit::document(vec![junit::not_run("tribunal try", exit)])))
-        .map(|()| exit)
-}
 
 fn exit(verdict: Verdict) -> Exit {
     match verdict {
@@ -38,7 +22,7 @@ fn exit(verdict: Verdict) -> Exit {
 }
 
 /// It is green only if the exit code is 0.
-fn to_junit(trial: &ApplicationTrial) -> String {
+fn to_junit(trial: &ApplicationTrial) -> TestSuite {
     let case = |name: &str, verdict: Verdict, text: &str, counts: bool| {
         let mut status = match verdict {
             Verdict::Held | Verdict::Allowed => TestCaseStatus::success(),
@@ -57,10 +41,11 @@ fn to_junit(trial: &ApplicationTrial) -> String {
         true,
     ));
     suite.add_test_cases(trial.checks.iter().map(|check| case(&check.id, check.verdict, &check.text, false)));
-    junit::document(vec![suite])
+    suite
 }
 
-fn to_text(trial: &ApplicationTrial, report: &Path, style: Style) -> String {
+fn to_text(trial: &ApplicationTrial, report: Option<&Path>, streams: &Streams<'_>) -> String {
+    let style = streams.style;
     let marked = |verdict: Verdict, text: &str| {
         style.outcome(verdict.outcome(), &format!("{} {text}", verdict.outcome().glyph()))
     };
@@ -102,30 +87,22 @@ fn to_text(trial: &ApplicationTrial, report: &Path, style: Style) -> String {
     }
     text.push('\n');
     text.extend(trial.notes.iter().map(|note| paragraph(note)));
-    format!(
-        "{text}\nreport   {}\nexit {}: {}\n",
-        report.display(),
-        exit(trial.verdict).code(),
-        trial.verdict.word()
-    )
+    let report = report.map(|report| format!("report   {}\n", report.display())).unwrap_or_default();
+    let (exit, meaning) = ending::last_line(exit(trial.verdict), trial.verdict.word(), streams);
+    format!("{text}\n{report}exit {}: {meaning}\n", exit.code())
 }
 
 /// Writes the files, and prints the result.
 pub(super) fn conclude(
     trial: &ApplicationTrial,
-    (folder, junit): (&Path, Option<&Path>),
+    folder: &Path,
     as_json: bool,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    let (paths, json, xml) =
-        (FILES.map(|name| folder.join(name)), serde_json::to_string(trial)? + "\n", to_junit(trial));
-    let text = to_text(trial, &paths[0], streams.style);
-    streams.show(if as_json { &json } else { &text })?;
-    fs::create_dir_all(folder).map_err(|error| files::named(folder, &error))?;
-    paths
-        .iter()
-        .zip([&tribunal_reports::render_application(trial), &json, &xml])
-        .try_for_each(|(path, text)| files::put(path, text))?;
-    junit.map_or(Ok(()), |path| files::put(path, &xml))?;
+    let (json, suite) = (serde_json::to_string(trial)? + "\n", to_junit(trial));
+    let page = tribunal_reports::render_application(trial);
+    let report = files::write(folder, &page, ("try.json", &json), vec![suite.clone()], streams);
+    streams.suites.push(suite);
+    streams.show(&if as_json { json } else { to_text(trial, report.as_deref(), streams) })?;
     Ok(exit(trial.verdict))
 }

@@ -79,7 +79,11 @@ pub(super) fn conclude(
             "The generator was the limit with {first}, so the cluster may be faster than this profile."
         ));
     }
-    files::put(file, &calibration.file(&bench.cluster_id))?;
+    let profile = calibration.file(&bench.cluster_id);
+    if !streams.note_written(files::put(file, &profile)) {
+        // It is printed, so that the measurement was not in vain.
+        return streams.show(&profile).map(|()| Exit::Met);
+    }
     let name = tribunal_scenario::one_line(&file.display().to_string());
     let notes: String = calibration.notes.iter().map(|note| hanging(note, 0, style.width) + "\n").collect();
     streams.show(&format!(

@@ -21,7 +21,7 @@ use tribunal_sim::judge::exhibit::quoted;
 
 use super::outcome::{FailOn, Open};
 use super::style::hanging;
-use super::{Streams, files, junit};
+use super::{Streams, ending, files, junit, signals};
 
 /// The most runs of each variant.
 pub(super) const REPEAT_MAX: u64 = 1_000;
@@ -132,24 +132,13 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
-    let mut suites = Vec::new();
-    let result = match &arguments.clean {
+    match &arguments.clean {
         Some(folder) => clean(arguments, folder, streams),
-        None => measure(arguments, &mut suites, streams),
-    };
-    if let Some(path) = arguments.junit.as_ref().filter(|_| !arguments.dry_run) {
-        let exit = *result.as_ref().unwrap_or(&Exit::Usage);
-        suites.extend(suites.is_empty().then(|| junit::not_run("tribunal bench", exit)));
-        files::put(path, &junit::document(suites))?;
+        None => measure(arguments, streams),
     }
-    result
 }
 
-fn measure(
-    arguments: &Arguments,
-    suites: &mut Vec<quick_junit::TestSuite>,
-    streams: &mut Streams<'_>,
-) -> io::Result<Exit> {
+fn measure(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let hardware = arguments.profile.as_deref().map(Hardware::read).transpose().map_err(io::Error::other)?;
     arguments.calibrate.as_deref().map(calibrate::check_target).transpose()?;
     let Some((prepared, warnings)) = input::prepare(arguments, streams)? else { return Ok(Exit::Usage) };
@@ -166,7 +155,7 @@ fn measure(
         .out
         .clone()
         .unwrap_or_else(|| Path::new(files::FOLDER).join(format!("bench-{}", prepared.id)));
-    files::check_writable(&folder)?;
+    let _claim = files::claim(&folder)?;
     let cleaner = cleaner(arguments, &folder);
     writeln!(streams.err, "If this process is killed, clean up with: {cleaner}")?;
     let (interrupts, shown) =
@@ -180,7 +169,8 @@ fn measure(
     );
     shown.finish();
     let exit = result.map(|mut measured| {
-        let Measured { scenario, observed, artifact, .. } = &mut measured;
+        let Measured { scenario, observed, artifact, unwritten, .. } = &mut measured;
+        unwritten.drain(..).for_each(|error| _ = streams.note_written(Err(error)));
         let simulator =
             Simulator { scenario, observed, jobs: super::outcome::cores(), interrupts: &interrupts };
         if let Some(file) = &arguments.calibrate {
@@ -191,7 +181,7 @@ fn measure(
             writeln!(streams.err, "Simulating the same load. Ctrl-C or --no-simulation skips that.")?;
             bench.beside = simulator.beside(&hardware.unwrap_or_default());
         }
-        conclude(arguments, measured, &folder, suites, streams)
+        conclude(arguments, measured, &folder, streams)
     });
     let is_clean = say_what_is_left(&left, arguments.keep, &cleaner, streams).unwrap_or(false);
     match exit {
@@ -231,21 +221,15 @@ fn cleaner(arguments: &Arguments, folder: &Path) -> String {
 fn on_interrupt(is_watching: bool, cleaner: String) -> io::Result<Interrupts> {
     let interrupts = Interrupts::default();
     let raised = interrupts.clone();
-    let handler = move || {
+    signals::on_each_request(move |_| {
         let count = raised.raise();
         let text = match count {
             1 if is_watching => "Ending the load, and verifying. Ctrl-C again skips that.".to_owned(),
             1 | 2 => "Stopping: faults are ended, and topics and groups deleted.".to_owned(),
             _ => format!("Not cleaned up. Run: {cleaner}"),
         };
-        // Nobody may be there to read it.
-        _ = io::Write::write_all(&mut io::stderr(), format!("\n{text}\n").as_bytes());
-        if count > 2 {
-            std::process::exit(Exit::Interrupted.code().into());
-        }
-    };
-    ctrlc::set_handler(handler).map_err(|error| {
-        io::Error::other(format!("cannot handle Ctrl-C, so nothing was written: {error}"))
+        super::streams::tell(&format!("\n{text}"));
+        count <= 2
     })?;
     Ok(interrupts)
 }
@@ -255,7 +239,6 @@ fn conclude(
     arguments: &Arguments,
     Measured { scenario, campaign, mut artifact, .. }: Measured,
     folder: &Path,
-    suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
     let gates: Vec<_> = arguments.fail_on.iter().map(|what| what.gate().judge(&artifact)).collect();
@@ -269,21 +252,26 @@ fn conclude(
         }
         exit => exit,
     };
-    suites.extend(junit::suites(&artifact, exit, None));
-    let report = folder.join(files::REPORT);
-    files::put(&report, &tribunal_reports::render(&artifact))?;
-    files::put(&folder.join("bench.json"), &artifact.to_json())?;
-    files::put(&folder.join("junit.xml"), &junit::document(suites.clone()))?;
+    let (suites, json) = (junit::suites(&artifact, exit, None), artifact.to_json());
+    let report = files::write(
+        folder,
+        &tribunal_reports::render(&artifact),
+        ("bench.json", &json),
+        suites.clone(),
+        streams,
+    );
+    streams.suites.extend(suites);
+    let (shown, meaning) = ending::last_line(exit, exit.meaning(), streams);
     let page = super::text::Page {
         artifact: &artifact,
         file: &scenario.file_name,
-        report: Some(&report),
+        report: report.as_deref(),
         replayed: None,
-        exit,
-        meaning: None,
+        exit: shown,
+        meaning: Some(meaning),
     };
-    streams.show(&if arguments.json { artifact.to_json() } else { page.draw(streams.style) })?;
-    if arguments.open == Open::Yes {
+    streams.show(&if arguments.json { json } else { page.draw(streams.style) })?;
+    if let Some(report) = report.filter(|_| arguments.open == Open::Yes) {
         super::outcome::open(&report, streams)?;
     }
     Ok(exit)
@@ -338,6 +326,7 @@ fn clean(arguments: &Arguments, folder: &Path, streams: &mut Streams<'_>) -> io:
             ..Default::default()
         });
     };
+    let _claim = files::lock(real::folder_of(folder))?;
     let result = real::clean(folder, &cluster, waiting);
     shown.finish();
     let [before, left] = result.map_err(io::Error::other)?;

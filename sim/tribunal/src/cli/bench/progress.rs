@@ -1,14 +1,13 @@
 //! How far a measurement is, on stderr: one line that changes for a person, and for a log a line now and then.
 
 use std::cell::{Cell, RefCell};
-use std::io::Write as _;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use tribunal_load::Progress;
 use tribunal_results::format;
 use tribunal_scenario::one_line;
 
-use crate::cli::printable::Printable;
+use crate::cli::streams::tell;
 
 /// A log gets a line when the phase changes, and after so many seconds.
 const BETWEEN_LINES: u32 = 10;
@@ -41,8 +40,7 @@ impl Shown {
             || self.skipped.replace(self.skipped.get() + 1) + 1 >= BETWEEN_LINES
         {
             self.skipped.set(0);
-            // Progress that nobody reads is no reason to stop.
-            _ = writeln!(Printable(std::io::stderr()), "{line}");
+            tell(&line);
         }
     }
 

@@ -9,8 +9,7 @@ use tribunal_sim::campaign::verdict::Exit;
 use tribunal_sim::run::RunOptions;
 use tribunal_worlds::{Fixed, World};
 
-use crate::cli::printable::Printable;
-use crate::cli::{Streams, select};
+use crate::cli::{Streams, select, streams};
 
 /// Event at which the planted mistake strikes.
 const PLANTED_AT: u64 = 1_000;
@@ -45,11 +44,10 @@ pub(in crate::cli) fn trace(arguments: &TraceArguments, streams: &mut Streams<'_
     let Some(plan) = scenario.variants.get(arguments.variant) else { return Ok(Exit::Usage) };
     streams.out.flush()?;
     let planted = arguments.plant_nondeterminism.then(std::process::id);
-    let mut out = Printable(BufWriter::with_capacity(1 << 16, io::stdout()));
+    let mut out = BufWriter::with_capacity(1 << 16, streams::out());
     let mut number = 0_u64;
     let sink: tribunal_runtime::LineSink = Box::new(move |line: &str| {
         number += 1;
-        // A parent that is gone wants no more lines.
         let _ = match planted.filter(|_| number == PLANTED_AT) {
             Some(process) => writeln!(out, "{line} process={process}"),
             None => writeln!(out, "{line}"),

@@ -48,14 +48,14 @@ pub(in crate::cli) fn hashes(arguments: &HashesArguments, streams: &mut Streams<
     }
     let planted = arguments.plant_nondeterminism.then(std::process::id);
     let (visited, visits) = mpsc::channel();
-    // If the parent is gone, the process ends with the error below.
     std::thread::Builder::new().spawn(move || {
         let jobs = (outcome::cores() / 2).max(1);
         swarm::visit_all(&Fixed::default(), jobs, &mut numbers.into_iter(), &mut |visit| {
             _ = visited.send(visit);
         });
     })?;
-    for visit in visits {
+    // If the parent is gone, the process ends.
+    for visit in visits.iter().take_while(|_| crate::cli::streams::is_out_open()) {
         let mut result = DefaultHasher::new();
         (format!("{visit:?}"), planted).hash(&mut result);
         let hashes = visit.trace_hash().map_or_else(

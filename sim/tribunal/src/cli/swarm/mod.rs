@@ -26,7 +26,7 @@ use super::outcome::{self, Open};
 use super::progress::{Shown, Trying};
 use super::scheduler::Asked;
 use super::starter::FORMS;
-use super::{Streams, files};
+use super::{Streams, files, signals};
 
 const WORLDS_DEFAULT: RangeInclusive<u64> = 1..=100;
 
@@ -112,14 +112,8 @@ impl Output {
     }
 
     /// Sees whether the files can be written: not after an hour of runs.
-    fn check(&self) -> io::Result<()> {
-        if let Some(junit) = &self.junit {
-            files::put(junit, "")?;
-        }
-        match self.no_report {
-            true => Ok(()),
-            false => files::check_writable(self.out.as_deref().unwrap_or(files::FOLDER.as_ref())),
-        }
+    fn check(&self) -> io::Result<Option<files::Claim>> {
+        outcome::claim(self.out.as_deref(), self.no_report)
     }
 }
 
@@ -173,8 +167,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if let (Some(asked), Some(out)) = (arguments.shard, &output.out) {
         return shards::run(&drawn, (asked, arguments.resume), out, output.jobs(), streams);
     }
-    output.check()?;
-    let stop = outcome::stop_on_interrupt();
+    let _claim = output.check()?;
+    let stop = signals::stop_flag()?;
     let mut tally = Tally::default();
     let numbers: Vec<u64> = drawn.numbers.clone().collect();
     visit(&drawn.fixed, (&numbers, arguments.time), output.jobs(), &stop, streams, &mut |visit| {
@@ -214,7 +208,7 @@ fn visit(
             Some(time) => {
                 let now = (began.elapsed().as_nanos() * 10 / time.as_nanos()).min(10);
                 if std::mem::replace(&mut tenths, now) < now {
-                    super::progress::log(&format!(
+                    super::streams::tell(&format!(
                         "swarm: {} % of the time, {} runs, {message}",
                         now * 10,
                         progress.done

@@ -17,9 +17,10 @@ use tribunal_sim::{campaign, report};
 
 use super::{Drawn, Output};
 use crate::cli::outcome::{self, Open};
-use crate::cli::progress::{self, Trying};
+use crate::cli::progress::Trying;
+use crate::cli::streams::tell;
 use crate::cli::style::{Style, hanging};
-use crate::cli::{Streams, files, junit, shrink};
+use crate::cli::{Streams, ending, files, junit, shrink};
 
 /// Only so many groups are shrunk, the gravest first.
 const SHRUNK_MAX: usize = 20;
@@ -46,44 +47,42 @@ pub(super) fn conclude(
     );
     let default = || Path::new(files::FOLDER).join(format!("swarm-{}", &swarm.hash[..8]));
     let folder = (!output.no_report).then(|| output.out.clone().unwrap_or_else(default));
-    // Shrinking can take longer than the swarm, so the verdict comes first. The files are written even if it cannot be shown.
-    let shown = if output.json { Ok(()) } else { streams.show(&verdict_text(&swarm, streams.style)) };
+    // Shrinking can take longer than the swarm, so the verdict comes first.
+    if !output.json {
+        streams.show(&verdict_text(&swarm, streams.style))?;
+    }
     if let Some(folder) = &folder {
-        fs::create_dir_all(folder).map_err(|error| files::named(folder, &error))?;
         remove_earlier_findings(folder);
         let wanted = if output.shrinking.shrink_runs == 0 { 0 } else { SHRUNK_MAX };
-        let shrinking = Shrinking { drawn, output, stop, folder, terminal: streams.err_style.terminal };
+        let shrinking = Shrinking { drawn, output, stop, folder };
         for (number, (finding, kind)) in (1..=wanted).zip(swarm.findings.iter_mut().zip(tally.groups.keys()))
         {
             let origin = format!("Found in world {}: {}.", finding.world, report::swarm::in_words(kind));
             let render = |artifact: &RunArtifact| tribunal_reports::render_finding(artifact, number, finding);
-            finding.small = shrinking.shrink((finding.world, kind), directory_of(number), origin, &render)?;
+            finding.small =
+                shrinking.shrink((finding.world, kind), directory_of(number), origin, &render, streams);
         }
         if let Some(Outage { length_ns, world, small, .. }) = swarm.outage.as_mut().filter(|_| wanted > 0) {
             let (kind, origin) =
                 (swarm::outage_of(*length_ns), format!("The worst outage, from world {world}."));
             let render = |artifact: &RunArtifact| tribunal_reports::render_outage(artifact, *world);
-            *small = shrinking.shrink((*world, &kind), OUTAGE.to_owned(), origin, &render)?;
+            *small = shrinking.shrink((*world, &kind), OUTAGE.to_owned(), origin, &render, streams);
         }
     }
-    let exit =
-        if stop.load(Ordering::Relaxed) { tally.exit().gravest(Exit::Interrupted) } else { tally.exit() };
-    let json = serde_json::to_string_pretty(&swarm)? + "\n";
-    let xml = junit::document(vec![suite(&swarm, exit)]);
-    if let Some(folder) = &folder {
-        files::put(&folder.join(files::REPORT), &tribunal_reports::render_swarm(&swarm))?;
-        files::put(&folder.join("swarm.json"), &json)?;
-        files::put(&folder.join("junit.xml"), &xml)?;
-    }
-    output.junit.iter().try_for_each(|path| files::put(path, &xml))?;
-    shown?;
+    let exit = outcome::conclude(tally.exit(), stop);
+    let (json, suite) = (serde_json::to_string_pretty(&swarm)? + "\n", suite(&swarm, exit));
+    let report = folder.as_ref().and_then(|folder| {
+        let page = tribunal_reports::render_swarm(&swarm);
+        files::write(folder, &page, ("swarm.json", &json), vec![suite.clone()], streams)
+    });
+    streams.suites.push(suite);
     streams.show(&if output.json {
         json
     } else {
-        conclusion_text(&swarm, folder.as_deref(), exit, streams.style)
+        conclusion_text(&swarm, (folder.as_deref(), report.as_deref()), exit, streams)
     })?;
-    if let Some(folder) = folder.filter(|_| output.open == Open::Yes) {
-        outcome::open(&folder.join(files::REPORT), streams)?;
+    if let Some(report) = report.filter(|_| output.open == Open::Yes) {
+        outcome::open(&report, streams)?;
     }
     Ok(exit)
 }
@@ -110,7 +109,6 @@ struct Shrinking<'a> {
     output: &'a Output,
     stop: &'a AtomicBool,
     folder: &'a Path,
-    terminal: bool,
 }
 
 impl Shrinking<'_> {
@@ -121,15 +119,18 @@ impl Shrinking<'_> {
         directory: String,
         origin: String,
         render: &dyn Fn(&RunArtifact) -> String,
-    ) -> io::Result<Option<Small>> {
-        if self.stop.load(Ordering::Relaxed) {
-            return Ok(None);
+        streams: &mut Streams<'_>,
+    ) -> Option<Small> {
+        // What cannot be written need not be shrunk.
+        if self.stop.load(Ordering::Relaxed) || !streams.failures.is_empty() {
+            return None;
         }
         let task = format!("shrinking {}", directory.replace('-', " "));
-        if !self.terminal {
-            progress::log(&format!("swarm: {task}"));
+        let terminal = streams.err_style.terminal;
+        if !terminal {
+            tell(&format!("swarm: {task}"));
         }
-        let (shown, runner) = (Trying::new(&task, self.terminal), tribunal_sim::run::run_for_campaign);
+        let (shown, runner) = (Trying::new(&task, terminal), tribunal_sim::run::run_for_campaign);
         let shrinker = Shrinker {
             runner: &runner,
             jobs: self.output.jobs(),
@@ -139,24 +140,19 @@ impl Shrinking<'_> {
         };
         let shrunk = swarm::shrink(&shrinker, &self.drawn.fixed, world, kind);
         shown.finish();
-        let Some(shrunk) = shrunk.filter(|_| !self.stop.load(Ordering::Relaxed)) else { return Ok(None) };
+        let shrunk = shrunk.filter(|_| !self.stop.load(Ordering::Relaxed))?;
         let (_, text) = shrink::described(origin, &shrunk);
-        let Ok((scenario, warnings)) = tribunal_scenario::parse(SCENARIO, &shrunk.lesson) else {
-            return Ok(None);
-        };
+        let (scenario, warnings) = tribunal_scenario::parse(SCENARIO, &shrunk.lesson).ok()?;
         let options =
             CampaignOptions { seeds: SeedSet::List(vec![shrunk.seed]), ..CampaignOptions::of(&scenario, 1) };
         let campaign = campaign::run(&scenario, &options, &runner, &|_| {}, self.stop);
         let artifact = report::artifact(&scenario, &warnings, &campaign, crate::version::VERSION);
         let exit = verdict::exit(&scenario, &campaign, &artifact.expectations);
         let folder = self.folder.join(&directory);
-        files::write(
-            &folder,
-            (&artifact, &render(&artifact)),
-            &junit::document(junit::suites(&artifact, exit, Some(files::REPORT))),
-        )?;
-        files::put(&folder.join(SCENARIO), &text)?;
-        Ok(Some(Small { directory, size: shrunk.after.to_string(), scenario: text }))
+        let suites = junit::suites(&artifact, exit, Some(files::REPORT));
+        files::write(&folder, &render(&artifact), ("run.json", &artifact.to_json()), suites, streams)?;
+        let is_written = streams.note_written(files::put(&folder.join(SCENARIO), &text));
+        is_written.then(|| Small { directory, size: shrunk.after.to_string(), scenario: text })
     }
 }
 
@@ -197,8 +193,13 @@ fn example_rows(
     text + &format!("{:LABEL$}{again}\n", "next")
 }
 
-fn conclusion_text(swarm: &Swarm, folder: Option<&Path>, exit: Exit, style: Style) -> String {
-    let mut text = String::new();
+fn conclusion_text(
+    swarm: &Swarm,
+    (folder, report): (Option<&Path>, Option<&Path>),
+    exit: Exit,
+    streams: &Streams<'_>,
+) -> String {
+    let (mut text, style) = (String::new(), streams.style);
     for (index, finding) in swarm.findings.iter().enumerate() {
         let title = format!("{}. {} {}", index + 1, finding.verdict.word(), finding.name);
         text += &format!("\n{}\n", style.outcome(finding.verdict.outcome(), &title));
@@ -214,9 +215,7 @@ fn conclusion_text(swarm: &Swarm, folder: Option<&Path>, exit: Exit, style: Styl
         text += &example_rows(swarm, (outage.world, &outage.example, outage.small.as_ref()), folder, style);
     }
     text += "\n";
-    text.extend(
-        folder.map(|folder| format!("{:LABEL$}{}\n", "report", folder.join(files::REPORT).display())),
-    );
+    text.extend(report.map(|report| format!("{:LABEL$}{}\n", "report", report.display())));
     let meaning = match exit {
         Exit::Met => "no finding",
         Exit::NotMet => "the swarm has findings",
@@ -227,6 +226,7 @@ fn conclusion_text(swarm: &Swarm, folder: Option<&Path>, exit: Exit, style: Styl
         }
         _ => exit.meaning(),
     };
+    let (exit, meaning) = ending::last_line(exit, meaning, streams);
     text + &style.bold(&format!("exit {}: {meaning}", exit.code())) + "\n"
 }
 

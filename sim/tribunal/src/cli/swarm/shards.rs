@@ -15,7 +15,7 @@ use tribunal_worlds::NUMBER_MAX;
 use super::{Drawn, Output, result};
 use crate::cli::scheduler::Asked;
 use crate::cli::shard_file::{self, FORMAT, Header, Writer};
-use crate::cli::{Streams, files, junit, outcome, refuse, shard, shard_set};
+use crate::cli::{Streams, shard, shard_set, signals};
 use crate::version::VERSION;
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -76,7 +76,7 @@ pub(crate) fn run(
     let known: BTreeSet<usize> = known.into_iter().collect();
     let numbers: Vec<u64> =
         worlds_of(drawn, shard).filter(|world| !known.contains(&(*world as usize))).collect();
-    let stop = outcome::stop_on_interrupt();
+    let stop = signals::stop_flag()?;
     let (mut written, mut ended) = (Ok(()), 0);
     super::visit(&drawn.fixed, (&numbers, None), jobs, &stop, streams, &mut |visit| {
         ended += 1;
@@ -109,18 +109,9 @@ pub(in crate::cli) fn merge(
     output: &Output,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    match read(folders).and_then(|read| output.check().map(|()| read)) {
-        Ok((drawn, tally)) => {
-            result::conclude(&drawn, &tally, output, &outcome::stop_on_interrupt(), streams)
-        }
-        Err(problem) => {
-            let problem = problem.to_string();
-            let exit = refuse(streams, &problem)?;
-            let write =
-                |path: &PathBuf| files::put(path, &junit::document(vec![junit::not_merged(&problem)]));
-            output.junit.iter().try_for_each(write).map(|()| exit)
-        }
-    }
+    let (drawn, tally) = read(folders)?;
+    let (_claim, stop) = (output.check()?, signals::stop_flag()?);
+    result::conclude(&drawn, &tally, output, &stop, streams)
 }
 
 fn read(folders: &[PathBuf]) -> io::Result<(Drawn, Tally)> {
