@@ -107,7 +107,8 @@ fn stop_signals() -> io::Result<BoxStream<'static, ()>> {
             drop(signal(kind)?);
         }
     }
-    Ok(stream::select_all(heard).boxed())
+    // It never ends, even if every signal is ignored: a command could take the end of its handler for a request.
+    Ok(stream::select_all(heard).chain(stream::pending()).boxed())
 }
 
 #[cfg(not(unix))]

@@ -33,7 +33,7 @@ fn a_verdict_is_printed_and_keeps_its_exit_code_if_its_report_cannot_be_written(
         ("run fails.toml", "UNEXPECTED", 1),
         ("run passes.toml", "HELD", 2),
         ("merge shards", "UNEXPECTED", 1),
-        ("swarm --worlds 4..4 --protocol truncate-to-high-watermark --shrink-runs 1", "BROKEN", 1),
+        ("swarm --worlds 4..4 --protocol truncate-to-high-watermark --shrink-runs 0", "BROKEN", 1),
     ] {
         let ended =
             Started::heard(&folder, NEARLY_FULL, &format!("{arguments} --out out --junit junit.xml")).said();
@@ -52,7 +52,8 @@ fn a_verdict_is_printed_and_keeps_its_exit_code_if_its_report_cannot_be_written(
 #[test]
 fn junit_of_an_earlier_command_does_not_outlive_a_refusal() {
     let folder = prepared("stale-junit");
-    for arguments in ["run passes.toml --out in", "trial --producer missing", "swarm --out in", "try -- true"]
+    for arguments in
+        ["run passes.toml --out in", "trial --producer missing", "swarm --out in", "try missing.toml"]
     {
         done(&folder, "run passes.toml --no-report --junit junit.xml");
         refused(&folder, &arguments.replacen(' ', " --junit junit.xml ", 1));

@@ -15,9 +15,7 @@ use tribunal::client::{Kafka, NewTopic, ProducerRecord, TopicPartition, block_on
 use crate::serve::{Served, free_port};
 
 const TRIBUNAL: &str = env!("CARGO_BIN_EXE_tribunal");
-/// No wait takes longer than so many pauses, two minutes in all.
-const PAUSES_MAX: usize = 2_400;
-const PAUSE: Duration = Duration::from_millis(50);
+const PATIENCE: Duration = Duration::from_secs(120);
 
 /// It exits with 1, in a simulation and on a cluster.
 const FAILS: &str = r#"
@@ -36,7 +34,7 @@ fault.nap = { at = "0s", action = "pause", target = "consumer app", for = "100ms
 "#;
 const WORKER: &str =
     "key.converter=StringConverter\nvalue.converter=StringConverter\noffset.storage.file.filename=offsets\n";
-/// Its application writes one record and then no more, so the verdict is `broken`.
+/// Its application writes one record and then no more.
 const TRY: &str = "try trial.toml --port 0 --patience 1s -- sh app.sh";
 const BENCH: &str = "--yes --no-simulation --warm-up 0 --threads 1";
 
@@ -55,6 +53,10 @@ fn prepared(name: &str) -> PathBuf {
         ("app.sh", &application),
         ("source", &format!("name=a\nconnector.class=FileStreamSource\nfile=in\ntopic={name}\n")),
         ("in", "first\n"),
+        (
+            "small",
+            "default.replication.factor=1\noffsets.topic.num.partitions=1\nreplica.fetch.wait.max.ms=5000\n",
+        ),
     ] {
         fs::write(folder.join(file), text).expect("written");
     }
@@ -68,6 +70,15 @@ fn command(folder: &Path, before: &str, arguments: &str) -> Command {
     command.args(["--default-signal", "sh", "-c", &format!("{before}\nexec \"$0\" {arguments}"), TRIBUNAL]);
     command.current_dir(folder).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     command
+}
+
+#[expect(clippy::disallowed_types, reason = "the clock only ends a test that fails")]
+fn wait_for(what: &str, mut holds: impl FnMut() -> bool) {
+    let began = std::time::Instant::now();
+    while !holds() {
+        assert!(began.elapsed() < PATIENCE, "the test has waited in vain until {what}");
+        std::thread::sleep(Duration::from_millis(20));
+    }
 }
 
 /// A process that is killed if its test fails.
@@ -85,14 +96,10 @@ impl Started {
 
     /// Waits until something holds, and fails if the process ends before.
     fn until(&mut self, what: &str, mut holds: impl FnMut() -> bool) {
-        for _ in 0..PAUSES_MAX {
+        wait_for(what, || {
             assert_eq!(self.0.try_wait().expect("a status"), None, "it has ended before {what}");
-            if holds() {
-                return;
-            }
-            std::thread::sleep(PAUSE);
-        }
-        panic!("it has waited in vain for {what}");
+            holds()
+        });
     }
 
     fn signal(&self, name: &str) {
@@ -101,13 +108,8 @@ impl Started {
     }
 
     fn exit(&mut self) -> Option<i32> {
-        let ended = (0..PAUSES_MAX).find_map(|_| {
-            self.0.try_wait().expect("a status").or_else(|| {
-                std::thread::sleep(PAUSE);
-                None
-            })
-        });
-        ended.expect("it ends").code()
+        wait_for("it ends", || self.0.try_wait().expect("a status").is_some());
+        self.0.wait().expect("a status").code()
     }
 
     /// Its exit code, and what it has printed.
@@ -122,6 +124,17 @@ impl Drop for Started {
     fn drop(&mut self) {
         _ = self.0.kill();
         _ = self.0.wait();
+    }
+}
+
+/// The exit code that belongs to the verdict of [`TRY`]: it is broken, or undecided if the machine was busy.
+fn code_of_trial(folder: &Path) -> i32 {
+    let result =
+        fs::read(folder.join("tribunal-out/try/try.json")).expect("the trial has written its result");
+    match serde_json::from_slice::<serde_json::Value>(&result).expect("JSON")["verdict"].as_str() {
+        Some("broken") => 1,
+        Some("undecided") => 3,
+        other => panic!("the verdict is {other:?}"),
     }
 }
 
@@ -246,5 +259,5 @@ fn await_load(bench: &mut Started, out: &Path, bootstrap: &str) {
         let (name, id) = list["topics"].as_object()?.iter().next()?;
         id.is_string().then(|| name.clone())
     };
-    bench.until("its load", || topic().is_some_and(|topic| !values(bootstrap, &topic).is_empty()));
+    bench.until("its load begins", || topic().is_some_and(|topic| !values(bootstrap, &topic).is_empty()));
 }

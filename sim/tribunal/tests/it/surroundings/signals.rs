@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use super::{BENCH, Service, Started, TRY, await_load, cluster, command, prepared};
+use super::{BENCH, Service, Started, TRY, await_load, cluster, code_of_trial, command, prepared};
 
 /// What `nohup tribunal ... &` does in a script.
 const IGNORING: &str = "trap '' HUP INT";
@@ -38,7 +38,7 @@ fn an_ignored_signal_does_not_end_a_measurement_early() {
     bench.signal("HUP");
     bench.signal("INT");
     let log = || fs::read_to_string(folder.join("log")).expect("a log");
-    let mut pauses = 0..10;
+    let mut pauses = 0..25;
     bench.until("half a second has passed", || pauses.next().is_none());
     assert!(!log().contains("Ending the load"), "{}", log());
     bench.signal("TERM");
@@ -57,5 +57,5 @@ fn an_application_inherits_an_ignored_sighup_but_can_be_stopped() {
         status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
     let [hangup, interrupt, terminate] = [1, 2, 15].map(|signal| 1 << (signal - 1));
     assert_eq!(ignored.map(|mask| mask & (hangup | interrupt | terminate)), Some(hangup));
-    assert_eq!(trial.exit(), Some(1), "the trial reaches its verdict");
+    assert_eq!(trial.exit(), Some(code_of_trial(&folder)), "the trial reaches its verdict");
 }

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::pipe;
 use std::path::Path;
 
-use super::{BENCH, Service, Started, TRY, cluster, command, prepared};
+use super::{BENCH, Service, Started, TRY, cluster, code_of_trial, command, prepared};
 use crate::command::{done, tribunal};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -46,6 +46,8 @@ enum Must {
     Exit(i32),
     /// The same, and it writes this file.
     Write(i32, &'static str),
+    /// It exits with the code of the failing verdict in its result.
+    FailTrial,
     /// Its output is its product. It exits with 0, but with 2 on the full device.
     Print,
     /// It goes on working, and exits with 0 when it is stopped.
@@ -58,14 +60,14 @@ fn rows() -> Vec<(String, Must)> {
     const REPORT: &str = "out/report.html";
     let row = |arguments: &str, must| (arguments.to_owned(), must);
     vec![
-        row(&format!("demo --variant acks=1 {ONE_RUN}"), Must::Write(1, REPORT)),
+        row(&format!("demo --scale 10% --variant acks=1 {ONE_RUN}"), Must::Write(1, REPORT)),
         row("run fails.toml --out out", Must::Write(1, REPORT)),
         row("run passes.toml --out out", Must::Write(0, REPORT)),
         row("run passes.toml --no-report --json", Must::Print),
         row("run missing.toml", Must::Exit(2)),
         row("merge shards --out out", Must::Write(1, REPORT)),
-        row(&format!("trial --scale 1% {ONE_RUN}"), Must::Write(1, REPORT)),
-        row(TRY, Must::Write(1, "tribunal-out/try/report.html")),
+        row(&format!("trial --broker small --scale 1% {ONE_RUN}"), Must::Write(1, REPORT)),
+        row(TRY, Must::FailTrial),
         row("try --print", Must::Print),
         row(
             &format!("bench fails.toml --bootstrap BOOTSTRAP {BENCH} --out measured"),
@@ -128,6 +130,7 @@ fn every_command_keeps_its_exit_code_with_closed_or_full_streams() {
                 );
                 (exit, code)
             }
+            Must::FailTrial => (run(), code_of_trial(folder)),
             Must::Print => (run(), if broken == Broken::BothFull { 2 } else { 0 }),
             Must::Work(service) => {
                 let start = |folder: &Path, arguments: &str| broken.start(folder, arguments);
@@ -149,11 +152,11 @@ fn every_command_keeps_its_exit_code_with_closed_or_full_streams() {
             for row in &waiting {
                 scope.spawn(|| check(*broken, folder, row));
             }
-        }
-        for (broken, folder) in &folders {
-            assert_eq!(tribunal(folder, "run fails.toml --out report").status.code(), Some(1));
-            done(folder, "run fails.toml --shard 1/1 --out shards");
-            computing.iter().for_each(|row| check(*broken, folder, row));
+            scope.spawn(|| {
+                assert_eq!(tribunal(folder, "run fails.toml --out report").status.code(), Some(1));
+                done(folder, "run fails.toml --shard 1/1 --out shards");
+                computing.iter().for_each(|row| check(*broken, folder, row));
+            });
         }
     });
 }
