@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
+use std::process::Command;
 
 use super::{BENCH, Started, await_load, cluster, prepared};
 use crate::command::{done, refused};
@@ -15,6 +16,11 @@ const NEARLY_FULL: &str = "ulimit -f 16";
 fn names_in(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).expect("a folder");
     entries.map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned()).collect()
+}
+
+fn fill_disk_of(process: &Started) {
+    let limit = Command::new("prlimit").args(["--fsize=0", "--pid", &process.0.id().to_string()]).status();
+    assert!(limit.expect("prlimit runs").success());
 }
 
 /// The verdict is printed, then the true exit code, and then the error.
@@ -69,10 +75,7 @@ fn a_measurement_gives_its_verdict_when_the_disk_fills_under_it() {
         format!("bench fails.toml --watch --duration 10m --bootstrap {bootstrap} {BENCH} --out out");
     let mut bench = Started::heard(&folder, "", &arguments);
     await_load(&mut bench, &folder.join("out"), &bootstrap);
-    let limit = std::process::Command::new("prlimit")
-        .args(["--fsize=0", "--pid", &bench.0.id().to_string()])
-        .status();
-    assert!(limit.expect("prlimit runs").success());
+    fill_disk_of(&bench);
     assert!(refused(&folder, "run passes.toml --out out").contains("another tribunal command is using out"));
     assert!(
         refused(&folder, &format!("bench --clean out/created.json --bootstrap {bootstrap}"))
@@ -83,6 +86,17 @@ fn a_measurement_gives_its_verdict_when_the_disk_fills_under_it() {
     assert!(said.contains("cannot write out/produce-1.hlog"), "{said}");
     assert_verdict_then_error((exit, said), "UNEXPECTED", 1);
     assert_eq!(names_in(&folder.join("out")), ["created.json"]);
+}
+
+#[test]
+fn a_search_keeps_its_steps_when_the_disk_fills_under_it() {
+    let (folder, (_cluster, bootstrap)) = (prepared("search-on-full-disk"), cluster());
+    let search = "bench passes.toml --find-rate 'p99(produce) < 5s' --duration 1s";
+    let mut bench =
+        Started::heard(&folder, "", &format!("{search} --bootstrap {bootstrap} {BENCH} --out out"));
+    await_load(&mut bench, &folder.join("out"), &bootstrap);
+    fill_disk_of(&bench);
+    assert_verdict_then_error(bench.said(), "UNDECIDED", 3);
 }
 
 #[test]
