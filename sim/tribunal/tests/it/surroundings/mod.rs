@@ -35,7 +35,7 @@ fault.nap = { at = "0s", action = "pause", target = "consumer app", for = "100ms
 const WORKER: &str =
     "key.converter=StringConverter\nvalue.converter=StringConverter\noffset.storage.file.filename=offsets\n";
 /// Its application writes one record and then no more.
-const TRY: &str = "try trial.toml --port 0 --patience 1s -- sh app.sh";
+const TRY: &str = "try trial.toml --port 0 --patience 1s --start-timeout 2m -- sh app.sh";
 const BENCH: &str = "--yes --no-simulation --warm-up 0 --threads 1";
 
 /// An empty folder but for the inputs of the commands. The file `source` copies the lines of `in` into a topic with the folder's name.

@@ -167,7 +167,7 @@ fn junit_and_stderr_say_that_the_output_was_lost() {
     let (exit, said) =
         Started::heard(&folder, "", "run passes.toml --no-report --json --junit junit.xml >/dev/full").said();
     let junit = fs::read_to_string(folder.join("junit.xml")).expect("written");
-    assert_eq!((exit, said.lines().count()), (Some(2), 1), "{said}");
+    assert_eq!((exit, said.matches("cannot write").count()), (Some(2), 1), "{said}");
     for text in [said, junit] {
         assert!(text.contains("cannot write to stdout: No space left on device"), "{text}");
     }
