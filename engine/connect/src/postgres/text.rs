@@ -4,7 +4,8 @@ use std::iter::Peekable;
 use std::str::Chars;
 
 use bytes::Bytes;
-use chrono::{DateTime, NaiveDate, SecondsFormat};
+use jiff::SignedDuration;
+use jiff::civil::{Date, date};
 use num_bigint::BigInt;
 
 use crate::Value;
@@ -13,6 +14,9 @@ const SECOND: i64 = 1_000_000;
 const DAY: i64 = 86_400 * SECOND;
 /// A twelfth of 365.25 days.
 const MONTH: i64 = 1461 * DAY / 48;
+/// The calendar repeats after so many years and days. PostgreSQL's years go far beyond those of `jiff`, so whole cycles are counted apart.
+const CYCLE: (i64, i64) = (400, 146_097);
+const EPOCH: Date = date(1970, 1, 1);
 /// PostgreSQL's own limit.
 const DIMENSIONS_MAX: usize = 6;
 
@@ -26,10 +30,11 @@ pub(super) fn hex(text: &str) -> Option<Bytes> {
 pub(super) fn days(text: &str) -> Option<i64> {
     let before_christ = text.strip_suffix(" BC");
     let mut parts = before_christ.unwrap_or(text).splitn(3, '-');
-    let (year, month, day) =
+    let (year, month, day): (i32, i8, i8) =
         (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-    let date = NaiveDate::from_ymd_opt(before_christ.map_or(year, |_| 1 - year), month, day)?;
-    Some(date.signed_duration_since(DateTime::UNIX_EPOCH.date_naive()).num_days())
+    let year = i64::from(before_christ.map_or(year, |_| 1 - year));
+    let date = Date::new(year.rem_euclid(CYCLE.0).try_into().ok()?, month, day).ok()?;
+    Some(year.div_euclid(CYCLE.0) * CYCLE.1 + date.duration_since(EPOCH).as_hours() / 24)
 }
 
 /// `-3.5`, in microseconds.
@@ -56,10 +61,14 @@ pub(super) fn timestamp_micros(text: &str) -> Option<i64> {
 
 /// The same in the format of ISO 8601, with so many digits of the fraction. With none, only zeros are left out.
 pub(super) fn zoned(text: &str, digits: usize) -> Option<String> {
-    let full = DateTime::from_timestamp_micros(timestamp_micros(text)?)?
-        .to_rfc3339_opts(SecondsFormat::Micros, true);
-    let (seconds, fraction) = full.split_once('.')?;
-    let digits = if digits == 0 { fraction.trim_end_matches(['0', 'Z']).len() } else { digits };
+    let (micros, cycle) = (timestamp_micros(text)?, CYCLE.1 * DAY);
+    let time =
+        EPOCH.at(0, 0, 0, 0).checked_add(SignedDuration::from_micros(micros.rem_euclid(cycle))).ok()?;
+    let year = i64::from(time.year()) + micros.div_euclid(cycle) * CYCLE.0;
+    let year = if (0..10_000).contains(&year) { format!("{year:04}") } else { format!("{year:+05}") };
+    let seconds = format!("{year}{}", time.strftime("-%m-%dT%H:%M:%S"));
+    let fraction = format!("{:06}", micros.rem_euclid(SECOND));
+    let digits = if digits == 0 { fraction.trim_end_matches('0').len() } else { digits };
     Some(if digits == 0 {
         format!("{seconds}Z")
     } else {
@@ -142,6 +151,26 @@ mod tests {
         assert_eq!(decimal("1200", Some(-2)), Some((-2, vec![12].into())));
         let nested = array(r#"[0:1][1:1]={{"{"},{NULL}}"#, &|text| Some(text.into())).unwrap();
         assert_eq!(nested.to_json(), r#"[["{"],[null]]"#);
+    }
+
+    /// The numbers of days are those of `SELECT date '...' - date '1970-01-01'`.
+    #[test]
+    fn dates_are_read_in_the_whole_range_of_postgresql() {
+        let dates =
+            ["4714-11-24 BC", "0001-02-29 BC", "1969-12-31", "2024-02-29", "10000-01-01", "5874897-12-31"];
+        assert_eq!(dates.map(days), [-2_440_588, -719_469, -1, 19_782, 2_932_897, 2_145_042_905].map(Some));
+        assert_eq!(["1900-02-29", "10100-02-29", "infinity", "-infinity"].map(days), [None; 4]);
+        for (text, digits, expected) in [
+            ("4714-11-24 00:00:00+00 BC", 0, "-4713-11-24T00:00:00Z"),
+            ("0001-12-31 23:59:59.999999+00 BC", 3, "0000-12-31T23:59:59.999Z"),
+            ("1969-12-31 23:59:59.25+00", 0, "1969-12-31T23:59:59.25Z"),
+            ("9999-12-31 23:59:59+00", 6, "9999-12-31T23:59:59.000000Z"),
+            ("10000-02-29 01:02:03.000004+00", 0, "+10000-02-29T01:02:03.000004Z"),
+            ("294246-12-31 00:00:00+00", 0, "+294246-12-31T00:00:00Z"),
+        ] {
+            assert_eq!(zoned(text, digits).as_deref(), Some(expected));
+        }
+        assert_eq!(zoned("infinity", 0), None);
     }
 
     proptest! {
