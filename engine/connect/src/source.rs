@@ -1,6 +1,6 @@
 //! What a source connector implements.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use tribunal_engine::client::{Headers, RecordMetadata};
@@ -36,7 +36,7 @@ impl Default for SourcePartition {
 /// Source offsets: how far each part has been read. The source decides what a position means.
 pub type Positions = BTreeMap<SourcePartition, Value>;
 
-type OnAcknowledged = Box<dyn FnOnce(&RecordMetadata)>;
+pub(crate) type OnAcknowledged = Box<dyn FnOnce(&RecordMetadata)>;
 
 /// A record for Kafka.
 #[non_exhaustive]
@@ -89,13 +89,22 @@ pub struct SourceEvent {
     pub position: Option<Value>,
     /// The topics of records that are still to come, so that the worker can create them together.
     pub upcoming: Vec<TopicName>,
+    /// What begins or ends before its records.
+    pub(crate) replacing: Option<Replacing>,
+}
+
+/// The bounds of the records that replace all keys of some topics.
+pub(crate) enum Replacing {
+    Begin(BTreeSet<TopicName>),
+    /// The worker deletes the other keys, with [`Source::deletion`].
+    End,
 }
 
 impl SourceEvent {
     /// Records without a position: after a restart, they come again until a later event's position is stored.
     #[must_use]
     pub fn new(partition: SourcePartition, records: Vec<SourceRecord>) -> SourceEvent {
-        SourceEvent { partition, records, position: None, upcoming: Vec::new() }
+        SourceEvent { partition, records, position: None, upcoming: Vec::new(), replacing: None }
     }
 
     /// The same with the position that follows them.
@@ -112,6 +121,22 @@ pub trait Source {
 
     /// Called first, with the positions that the worker has stored for this connector.
     fn start(&mut self, stored: &Positions) -> impl Future<Output = Result<(), Error>>;
+
+    /// The topics that must keep all that this source has written, each with whether its keys must stay in their partitions. The
+    /// connector stops if one is deleted or replaced, or has such keys and gets more partitions.
+    fn topics(&self) -> BTreeMap<TopicName, bool> {
+        BTreeMap::new()
+    }
+
+    /// Called after [`Source::start`] if some of [`Source::topics`] were deleted or replaced, or were written before any position
+    /// was stored. The source writes them again, and the next position that it gives must lead to that after a restart too.
+    fn refill(&mut self, _topics: &BTreeSet<TopicName>) {}
+
+    /// The values that delete a key whose last value is `last`.
+    #[doc(hidden)]
+    fn deletion(&self, _last: Data) -> Vec<Data> {
+        vec![Data::default()]
+    }
 
     /// The next events, or `None` if there will never be more. If there is nothing, it should wait up to `limit`.
     ///

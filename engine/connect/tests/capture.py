@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 from case import DatabaseCase, read
-from differences import comparable
+from differences import comparable, is_repair
 from postgres import PASSWORD
 
 HERE = Path(__file__).parent
@@ -42,13 +42,14 @@ class Capture(DatabaseCase):
         self.database.sql((HERE / "debezium/before.sql").read_text() + "create publication dbz_publication for all tables")
         # With Debezium's default for TRUNCATE.
         worker = self.stream(topic_prefix="shop", skipped_operations="t")
+        streaming_since = time.time()
         for statements in re.split("(?=alter table)", (HERE / "debezium/after.sql").read_text()):
             self.database.sql(statements)
             self.catch_up()
         self.stop(worker)
         self.assertIn("the table public.notes has no primary key", self.said())
         expected = [json.loads(line) for line in (HERE / "debezium/events.jsonl").read_text().splitlines()]
-        found = [one for topic in sorted({event["topic"] for event in expected}) for one in read(topic)]
+        found = [one for topic in sorted({event["topic"] for event in expected}) for one in read(topic) if not is_repair(one, streaming_since)]
 
         def encoded(data):
             text = json.dumps(data, separators=(",", ":"), ensure_ascii=False).replace("e+100", "E100")

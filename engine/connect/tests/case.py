@@ -21,9 +21,9 @@ def read(topic):
     return topics.read(CLUSTER["bootstrap.servers"], topic)
 
 
-def create(topic, **config):
+def create(topic, partitions=1, **config):
     admin = AdminClient(CLUSTER)
-    admin.create_topics([NewTopic(topic, 1, 1, config={name.replace("_", "."): value for name, value in config.items()})])[topic].result(30)
+    admin.create_topics([NewTopic(topic, partitions, 1, config={name.replace("_", "."): value for name, value in config.items()})])[topic].result(30)
 
 
 def delete(topic):
@@ -36,7 +36,8 @@ def decoded(data):
 
 
 def rows_of(topic):
-    last = {record.key(): decoded(record.value()) for record in read(topic)}
+    """What compaction would leave, which works within each partition."""
+    last = {(record.partition(), record.key()): decoded(record.value()) for record in read(topic)}
     return sorted((event["after"] for event in last.values() if event and event["after"]), key=lambda row: row["id"])
 
 

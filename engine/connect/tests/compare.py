@@ -4,12 +4,13 @@ import os
 import subprocess
 import sys
 import tempfile
+import time
 from collections import Counter, defaultdict
 from contextlib import ExitStack
 from pathlib import Path
 
 import topics
-from differences import comparable, is_only_of_debezium
+from differences import comparable, is_only_of_debezium, is_repair
 from postgres import Postgres, wait_for
 from statements import Schema
 
@@ -54,11 +55,11 @@ class Program:
     def catch_up(self, marks):
         self.wait_for("the changes", lambda: len(topics.read(self.bootstrap, "shop.public.marks")) >= marks)
 
-    def records(self, partitioned):
+    def records(self, partitioned, streaming_since):
         """The records of each partition in order. Those without a key go to any partition, so they are sorted."""
         found = defaultdict(list)
         for one in topics.read(self.bootstrap, *topics.names(self.bootstrap, "shop.seed")):
-            if self.name == "debezium" and is_only_of_debezium(one, partitioned):
+            if is_only_of_debezium(one, partitioned) if self.name == "debezium" else is_repair(one, streaming_since):
                 continue
             place = one.topic(), -1 if one.key() is None else one.partition()
             found[place].append((one.key(), comparable(one.value(), self.name == "debezium"), one.headers()))
@@ -89,6 +90,7 @@ def main(tribunal, own_bootstrap, jars, bootstrap, first, last):
         quiet = {"listeners": "http://127.0.0.1:0", "plugin.discovery": "service_load"}
         ours = Program(stack, "tribunal", [tribunal, "connect"], own_bootstrap, {}, database.connector())
         ours.wait_for("the snapshot", lambda: "streaming changes" in ours.log.read_text())
+        streaming_since = time.time()
         programs = [Program(stack, "debezium", java, bootstrap, quiet, {**database.connector(), **SAFE}), ours]
         programs[0].wait_for("the snapshot", lambda: "Processing messages" in programs[0].log.read_text())
         for number, step in enumerate([Schema.change_rows, Schema.change_schema] * ROUNDS, 1):
@@ -98,7 +100,7 @@ def main(tribunal, own_bootstrap, jars, bootstrap, first, last):
             for program in programs:
                 program.catch_up(number)
         partitioned = {table.name for schema in schemas for table in schema.tables if table.partitions}
-        theirs, own = (program.records(partitioned) for program in programs)
+        theirs, own = (program.records(partitioned, streaming_since) for program in programs)
     different = [place for place in sorted(theirs.keys() | own.keys()) if theirs.get(place) != own.get(place)]
     for place in different:
         print(*place, difference(theirs.get(place, []), own.get(place, [])))

@@ -1,5 +1,6 @@
 """How our events differ from Debezium's, as docs/connect.md lists it. All other bytes must be equal."""
 
+import json
 import re
 
 PAYLOAD = b',"payload":{'
@@ -13,6 +14,12 @@ NULLABLE_DEFAULT = re.compile(rb'("optional":true,(?:"name":"[^"]*","version":1,
 def is_only_of_debezium(record, partitioned):
     """A tombstone without a key, or a second snapshot of partitions under the name of their table, which no change ever follows."""
     return record.key() is None and record.value() is None or record.topic().split(".", 1)[1] in partitioned
+
+
+def is_repair(record, streaming_since):
+    """A deletion or a later snapshot's row, with which a topic follows a table that was truncated or altered."""
+    is_read = b'"op":"r"' in (record.value() or b"")
+    return "__tribunal.vanished" in dict(record.headers() or []) or is_read and json.loads(record.value())["payload"]["source"]["ts_ms"] > streaming_since * 1000
 
 
 def comparable(value, is_debezium, is_same_log=True):

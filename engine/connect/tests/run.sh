@@ -19,7 +19,7 @@ if [ "${1:-}" = --kafka ]; then
 else
     serve_tribunal "$tribunal" "$work/cluster.properties" 3
 fi
-[ $# -gt 0 ] || set -- worker capture tables.Columns tables.Tables
+[ $# -gt 0 ] || set -- worker capture tables.Columns tables.Tables migrations.Topics migrations.Tables migrations.Kills
 export TRIBUNAL=$tribunal BOOTSTRAP=$bootstrap ROUNDS=$rounds PYTHONPATH=engine/connect/tests
 # The tests mostly wait, so the groups run side by side.
-printf '%s\n' "$@" | xargs -P 4 -n 1 timeout 900 "$python" -B -m unittest
+printf '%s\n' "$@" | xargs -P 7 -n 1 timeout 900 "$python" -B -m unittest

@@ -140,8 +140,8 @@ class Tables(Case):
         self.catch_up()
         self.stop(worker)
         self.capture("insert into a values (1)")
-        operations = {table: "".join(event["op"] for event in self.events(table)) for table in ["a", "b", "c", "born", "loaded"]}
-        self.assertEqual(operations, {"a": "c", "b": "rrr", "c": "rrr", "born": "c", "loaded": "r"})
+        operations = {table: "".join(event["op"] for event in self.events(table) if event) for table in ["a", "b", "c", "born", "loaded"]}
+        self.assertEqual(operations, {"a": "c", "b": "rrrddd", "c": "rrr", "born": "c", "loaded": "r"})
 
     def test_a_snapshot_waits_for_earlier_writers(self):
         self.database.sql("create table a (id int primary key); create table b (id int primary key); create publication dbz_publication for table a")
@@ -239,8 +239,12 @@ class Tables(Case):
     def test_truncate(self):
         create(f"{self.name}.public.compacted", cleanup_policy="compact")
         self.database.sql("create table t (id int primary key); create table compacted (id int primary key); insert into t values (1)")
-        self.capture("truncate t")
-        self.assertEqual([event["op"] for event in self.events("t")], ["r", "t"])
+        self.capture()
+        self.database.sql("truncate t")
+        worker = self.stream()
+        self.await_copy("t")
+        self.stop(worker)
+        self.assertEqual([event and event["op"] for event in self.events("t")], ["r", "t", "d", None])
         self.database.sql("truncate compacted")
         self.fails(self.connector, "TRUNCATE", "cleanup.policy=delete")
 

@@ -4,7 +4,7 @@ import json
 import os
 
 import confluent_kafka as kafka
-from case import CLUSTER, JSON, PLAIN, Case, create, read
+from case import CLUSTER, JSON, PLAIN, Case, create, delete, read, slow
 
 
 class Files(Case):
@@ -70,6 +70,21 @@ class Lines(Case):
         self.exits(worker, "in.txt", "replaced or rewritten")
         self.fails(self.source, "replaced or rewritten", "another name")
         self.assertEqual(len(read(self.name)), 1001)
+
+    @slow
+    def test_a_deleted_topic_is_written_again(self):
+        self.input.write_text("one\n")
+        worker = self.start(self.source)
+        self.await_lines(1)
+        delete(self.name)
+        self.input.write_text("one\ntwo\n")
+        self.exits(worker, f"the topic {self.name} was deleted", "Start the worker again")
+        for count in [2, 3]:
+            worker = self.start(self.source)
+            self.await_lines(count)
+            self.stop(worker)
+            self.input.write_text("one\ntwo\nthree\n")
+        self.assertEqual([record.value() for record in read(self.name)], [b"one", b"two", b"three"])
 
     def test_a_torn_line_is_not_continued(self):
         lines = [f"line {number:05} {'x' * 30}" for number in range(1000)]

@@ -1,7 +1,9 @@
 //! What capture needs of a database.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use tribunal_engine::id::TopicName;
 use tribunal_engine::time::Duration;
 
 use crate::{Error, Value};
@@ -92,8 +94,12 @@ pub enum Message {
         /// It closes the connection unless a status update follows.
         wants_status: bool,
     },
+    /// Between two transactions: the state must be stored before anything more is written.
+    Checkpoint,
     /// A snapshot begins, and will have rows of these tables.
     Upcoming(Vec<Rc<Table>>),
+    /// The snapshot that begins has all rows of these topics, so their other rows are gone.
+    Replaces(BTreeSet<TopicName>),
     /// The snapshot is complete. One of added tables can come between two transactions of the stream.
     SnapshotEnd,
     /// Changes are gone, for this reason.
@@ -111,6 +117,9 @@ pub struct Status {
 
 /// A connection to a database. After any error, it is disconnected and connected again.
 pub trait Database {
+    /// The next connection finds these topics with unknown rows.
+    fn refill(&mut self, _topics: &BTreeSet<TopicName>) {}
+
     /// Connects, and checks that changes can be captured. If it knows that changes after `position` are gone, it says why.
     fn connect(&mut self, position: Option<&Value>) -> impl Future<Output = Result<Option<String>, Error>>;
 
@@ -132,6 +141,11 @@ pub trait Database {
     /// More fields for the position after the messages so far.
     fn state(&self) -> Vec<(&'static str, Value)> {
         Vec::new()
+    }
+
+    /// The topics of the captured tables, each with whether its records have keys.
+    fn topics(&self) -> BTreeMap<TopicName, bool> {
+        BTreeMap::new()
     }
 
     /// Says how far the stream has been received, lets the slot advance to `confirmed`, and asks for a keepalive.

@@ -61,6 +61,30 @@ impl Events {
         self.held = None;
     }
 
+    /// The values that delete a row which the snapshot at `lsn` no longer had. The table may be gone, so the event is made from the
+    /// row's last one. If the converter cannot read that, only a tombstone is possible.
+    pub(super) fn deletion(&self, Data { schema, value: last }: Data, lsn: Lsn, now: Timestamp) -> Vec<Data> {
+        let times = [("ts_ms", 1), ("ts_us", 1000), ("ts_ns", 1_000_000)]
+            .map(|(name, factor)| (name, Value::from(now.0.saturating_mul(factor))));
+        let event = match last.get("after").cloned().zip(last.get("source").cloned()) {
+            Some((Value::Null, _)) => return Vec::new(),
+            Some((row, source)) => {
+                let place = [
+                    ("snapshot", "false".into()),
+                    ("sequence", format!("[null,\"{lsn}\"]").into()),
+                    ("txId", Value::Null),
+                    ("lsn", lsn.cast_signed().into()),
+                ];
+                let source = changed(source, place.into_iter().chain(times.clone()));
+                let fields =
+                    [("before", row), ("after", Value::Null), ("source", source), ("op", "d".into())];
+                Some(Data { schema, value: changed(last, fields.into_iter().chain(times)) })
+            }
+            None => None,
+        };
+        event.into_iter().chain(self.config.tombstones.then(Data::default)).collect()
+    }
+
     fn shape(&mut self, table: &Rc<Table>) -> Rc<Shape> {
         let topic = self.config.topic(&table.schema, &table.name);
         if let Some(known) = self.shapes.get(&topic).filter(|known| Rc::ptr_eq(&known.table, table)) {
@@ -164,6 +188,18 @@ impl Events {
             Operation::Insert { .. } | Operation::Delete { .. } => Vec::new(),
         }
     }
+}
+
+/// The same struct with other values in some fields.
+fn changed<'n>(mut structure: Value, values: impl Iterator<Item = (&'n str, Value)>) -> Value {
+    for (name, value) in values {
+        if let Value::Struct(fields) = &mut structure
+            && let Some((_, field)) = fields.iter_mut().find(|(own, _)| **own == *name)
+        {
+            *field = value;
+        }
+    }
+    structure
 }
 
 fn naming(mut record: SourceRecord, header: &'static str, key: &str) -> SourceRecord {

@@ -14,20 +14,26 @@ mod header;
 #[cfg(test)]
 mod tests;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use pg_walstream::{format_lsn, parse_lsn};
 use tribunal_engine::driver::Clock;
+use tribunal_engine::id::TopicName;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_engine::variant::{CaptureBug, ProtocolVariant};
 
 pub use self::config::{CaptureConfig, SnapshotMode};
 pub use self::database::{Change, Column, Database, Lsn, Message, Operation, Status, Table};
 use self::events::Events;
-use crate::{Error, Positions, Source, SourceEvent, SourcePartition, SourceRecord, Value};
+use crate::source::Replacing;
+use crate::{Data, Error, Positions, Source, SourceEvent, SourcePartition, SourceRecord, Value};
 
 /// A connection counts as lost if the database does not answer a status update within this time.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 /// A database that shuts down asks for a status update in answer to each.
 const STATUS_INTERVAL_MIN: Duration = Duration::from_millis(200);
+/// How often the worker is asked to store a checkpoint.
+const CHECKPOINT_PAUSE: Duration = Duration::from_millis(100);
 /// The field of a stored position.
 const END: &str = "transaction_end";
 /// The field that keeps a gap which would not be seen again.
@@ -59,6 +65,12 @@ pub struct Capture<C, D> {
     stored: Option<Lsn>,
     /// Where the last snapshot began.
     origin: Lsn,
+    /// The topics that need a snapshot, until a position has that in the state of the database.
+    lost: BTreeSet<TopicName>,
+    /// The snapshot that is being read replaces the rows of some topics.
+    is_replacing: bool,
+    /// Nothing is read until the last position is stored.
+    is_at_checkpoint: bool,
     is_in_transaction: bool,
     last_status: Instant,
     is_status_wanted: bool,
@@ -95,6 +107,9 @@ impl<C: Clock, D: Database> Capture<C, D> {
             last: None,
             stored: None,
             origin: 0,
+            lost: BTreeSet::new(),
+            is_replacing: false,
+            is_at_checkpoint: false,
             is_in_transaction: false,
             last_status: Instant::START,
             is_status_wanted: false,
@@ -148,6 +163,7 @@ impl<C: Clock, D: Database> Capture<C, D> {
         if let Some(gap) = self.last.as_ref().and_then(|last| last.get(GAP)?.as_str()).map(str::to_owned) {
             self.start_over(&gap)?;
         }
+        self.database.refill(&self.lost);
         if let Some(gap) = self.database.connect(self.last.as_ref()).await? {
             return self.start_over(&gap).map(|()| Vec::new());
         }
@@ -212,6 +228,7 @@ impl<C: Clock, D: Database> Capture<C, D> {
     /// Adds the database's state to the last position of these events. It is not true of the earlier ones, so they are left out.
     fn complete(&mut self, events: &mut [SourceEvent]) {
         let Some(index) = events.iter().rposition(|event| event.position.is_some()) else { return };
+        self.lost.clear();
         let state = self.database.state();
         if !state.is_empty() {
             events[..index].iter_mut().for_each(|event| event.position = None);
@@ -225,6 +242,11 @@ impl<C: Clock, D: Database> Capture<C, D> {
 
     fn event(&self, records: Vec<SourceRecord>) -> SourceEvent {
         SourceEvent::new(self.partition.clone(), records)
+    }
+
+    /// An event that stores a new state of the database.
+    fn same_position(&self) -> SourceEvent {
+        SourceEvent { position: self.emitted.map(position_at), ..self.event(Vec::new()) }
     }
 
     async fn receive(&mut self, limit: Duration) -> Result<Vec<SourceEvent>, Error> {
@@ -261,10 +283,22 @@ impl<C: Clock, D: Database> Capture<C, D> {
                     self.is_status_wanted |= wants_status;
                     events.extend(if self.is_in_transaction { None } else { self.advance(end) });
                 }
+                Message::Checkpoint => {
+                    self.is_at_checkpoint = self.emitted.is_some();
+                    events.push(self.same_position());
+                }
                 Message::Upcoming(tables) => {
                     let upcoming =
                         tables.iter().map(|table| self.config.topic(&table.schema, &table.name)).collect();
                     events.push(SourceEvent { upcoming, ..self.event(Vec::new()) });
+                }
+                Message::Replaces(_) if self.config.skips("d") || self.config.skips("t") => {}
+                Message::Replaces(topics) => {
+                    self.is_replacing = true;
+                    events.push(SourceEvent {
+                        replacing: Some(Replacing::Begin(topics)),
+                        ..self.event(Vec::new())
+                    });
                 }
                 Message::SnapshotEnd => events.extend(self.end_snapshot().await?),
                 Message::Gap(gap) => {
@@ -282,8 +316,7 @@ impl<C: Clock, D: Database> Capture<C, D> {
     async fn end_snapshot(&mut self) -> Result<Vec<SourceEvent>, Error> {
         let Phase::Snapshot(mut start) = self.phase else {
             // That of added tables changes only the database's state.
-            let last = self.events.end_snapshot(self.clock.now().wall);
-            return Ok(vec![SourceEvent { position: self.emitted.map(position_at), ..self.event(last) }]);
+            return Ok(self.last_rows().chain([self.same_position()]).collect());
         };
         tracing::info!("the snapshot for {} is complete", self.config.topic_prefix);
         if self.bug == CaptureBug::SkipBetweenSnapshotAndStream {
@@ -293,8 +326,14 @@ impl<C: Clock, D: Database> Capture<C, D> {
             SnapshotMode::InitialOnly => self.phase = Phase::Finished,
             _ => self.stream_from(start).await?,
         }
+        Ok(self.last_rows().chain(self.advance(start)).collect())
+    }
+
+    /// The events that end a snapshot, before its position.
+    fn last_rows(&mut self) -> impl Iterator<Item = SourceEvent> + use<C, D> {
         let last = self.events.end_snapshot(self.clock.now().wall);
-        Ok([self.event(last)].into_iter().chain(self.advance(start)).collect())
+        let end = SourceEvent { replacing: Some(Replacing::End), ..self.event(Vec::new()) };
+        [self.event(last)].into_iter().chain(std::mem::take(&mut self.is_replacing).then_some(end))
     }
 
     /// Sends a status update. A failure shows when the connection is read.
@@ -348,6 +387,22 @@ impl<C: Clock, D: Database> Source for Capture<C, D> {
         Ok(())
     }
 
+    fn topics(&self) -> BTreeMap<TopicName, bool> {
+        self.database.topics()
+    }
+
+    fn refill(&mut self, topics: &BTreeSet<TopicName>) {
+        if self.config.snapshot == SnapshotMode::InitialOnly {
+            (self.emitted, self.last, self.stored) = (None, None, None);
+            self.phase = Phase::Disconnected { until: Instant::START };
+        }
+        self.lost.clone_from(topics);
+    }
+
+    fn deletion(&self, last: Data) -> Vec<Data> {
+        self.events.deletion(last, self.emitted.unwrap_or(self.origin), self.clock.now().wall)
+    }
+
     async fn poll(&mut self, limit: Duration) -> Result<Option<Vec<SourceEvent>>, Error> {
         let now = self.clock.now().mono;
         let polled = match self.phase {
@@ -357,6 +412,11 @@ impl<C: Clock, D: Database> Source for Capture<C, D> {
                 Ok(Vec::new())
             }
             Phase::Disconnected { .. } => self.connect().await,
+            Phase::Streaming if self.is_at_checkpoint => {
+                self.keep_alive().await;
+                self.clock.sleep(CHECKPOINT_PAUSE.min(limit)).await;
+                Ok(Vec::new())
+            }
             Phase::Snapshot(_) | Phase::Streaming => {
                 self.keep_alive().await;
                 self.receive(limit).await
@@ -367,7 +427,12 @@ impl<C: Clock, D: Database> Source for Capture<C, D> {
         Ok(Some(events))
     }
 
+    fn needs_flush(&mut self) -> bool {
+        self.is_at_checkpoint
+    }
+
     async fn stored(&mut self, positions: &Positions) {
+        self.is_at_checkpoint &= positions.get(&self.partition) != self.last.as_ref();
         // A position from before a new snapshot says nothing about the slot.
         let is_current = |stored: &Lsn| self.origin <= *stored && Some(*stored) <= self.emitted;
         self.stored = positions.get(&self.partition).and_then(lsn_of).filter(is_current);

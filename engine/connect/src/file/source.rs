@@ -1,5 +1,6 @@
 //! `FileStreamSource`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 
@@ -139,6 +140,17 @@ impl<C: Clock> Source for FileSource<C> {
             })?;
         }
         Ok(())
+    }
+
+    fn topics(&self) -> BTreeMap<TopicName, bool> {
+        BTreeMap::from([(self.topic.clone(), false)])
+    }
+
+    fn refill(&mut self, topics: &BTreeSet<TopicName>) {
+        if topics.contains(&self.topic) {
+            tracing::info!("reading {} from its start", self.path);
+            (self.position, self.checksum) = (0, Some(0));
+        }
     }
 
     async fn poll(&mut self, limit: Duration) -> Result<Option<Vec<SourceEvent>>, Error> {

@@ -24,6 +24,10 @@ pub(super) struct Attribute {
     pub(super) is_generated: bool,
     /// Its place in the table's key.
     pub(super) key_place: Option<usize>,
+    /// It was added with a default, which the older rows have without being written.
+    pub(super) is_filled: bool,
+    /// The transaction that last altered it.
+    pub(super) changed_by: u32,
 }
 
 /// A table as it is now. That of a dropped table is empty.
@@ -34,6 +38,8 @@ pub(super) struct Definition {
     pub(super) is_partitioned: bool,
     /// It was truncated, or rewritten by a statement that logical replication does not send.
     pub(super) is_rewritten: bool,
+    /// The number of its file; 0 if it is partitioned.
+    pub(super) file: u32,
     /// The key is a unique index that is neither the primary key nor the replica identity.
     pub(super) has_implied_key: bool,
     /// Its key is checked only at the commit, and its rows can be updated.
@@ -58,10 +64,10 @@ pub(super) async fn definitions<P: Platform>(
 ) -> Result<BTreeMap<u32, Definition>, Error> {
     // Without a table, `pg_get_expr` waits for no lock.
     let query = format!(
-        "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relfilenode <> c.oid, k.is_implied, \
+        "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relfilenode, k.is_implied, \
            NOT k.indimmediate AND c.relreplident = 'f', attnum, attname, atttypid, atttypmod, \
            attnotnull OR t.typnotnull, CASE WHEN attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, attgenerated <> '', \
-           array_position(k.numbers, attnum) \
+           array_position(k.numbers, attnum), atthasmissing, pg_attribute.xmin \
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
          LEFT JOIN LATERAL (SELECT (indkey::int2[])[0:indnkeyatts - 1] numbers, NOT (indisreplident OR indisprimary) is_implied, indimmediate \
            FROM pg_index JOIN pg_class i ON i.oid = indexrelid \
@@ -73,13 +79,16 @@ pub(super) async fn definitions<P: Platform>(
         ids(tables)
     );
     let mut definitions = BTreeMap::new();
-    for row in connection.query::<15>(&query).await? {
-        let [id, schema, table, is_partitioned, is_rewritten, is_implied, is_deferrable, column @ ..] = row;
-        let [number, name, type_id, type_modifier, is_required, default, is_generated, key_place] = column;
+    for row in connection.query::<17>(&query).await? {
+        let [id, schema, table, is_partitioned, file, is_implied, is_deferrable, column @ ..] = row;
+        let [number, name, type_id, type_modifier, is_required, default, is_generated, key_place, rest @ ..] =
+            column;
+        let [is_filled, changed_by] = rest;
         let definition = definitions.entry(id.parse().unwrap_or(0)).or_insert_with(|| Definition {
             quoted: quoted(&schema, &table),
             is_partitioned: is_partitioned == "t",
-            is_rewritten: is_rewritten == "t",
+            is_rewritten: file != id,
+            file: file.parse().unwrap_or(0),
             has_implied_key: is_implied == "t",
             has_deferrable_key: is_deferrable == "t",
             columns: Vec::new(),
@@ -93,6 +102,8 @@ pub(super) async fn definitions<P: Platform>(
             default,
             is_generated: is_generated == "t",
             key_place: key_place.parse().ok(),
+            is_filled: is_filled == "t",
+            changed_by: changed_by.parse().unwrap_or(0),
         });
     }
     Ok(definitions)

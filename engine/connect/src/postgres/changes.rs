@@ -40,6 +40,8 @@ pub(super) struct Changes {
     pub(super) type_names: BTreeMap<u32, String>,
     /// The table that was last written to each topic.
     topics: BTreeMap<TopicName, u32>,
+    /// The table of the last Relation message. That of a partition follows that of the table as which it is published.
+    announced: u32,
     /// The last transaction that other sessions are known to see.
     visible: Option<u32>,
     /// The size of the values that were read from tables.
@@ -48,6 +50,7 @@ pub(super) struct Changes {
 
 impl Changes {
     pub(super) fn announce(&mut self, heading: Heading) {
+        self.announced = heading.id;
         self.tables.insert(heading.id, Streamed { heading, described: None, read_in: None });
     }
 
@@ -106,7 +109,10 @@ impl Changes {
             (None, Some(after)) if is_insert => Operation::Insert { after },
             (before, Some(after)) => Operation::Update { before, after },
             (Some(before), None) => Operation::Delete { before },
-            (None, None) => Operation::Truncate,
+            (None, None) => {
+                context.inventory.contents.truncate(&heading.schema, &heading.name);
+                Operation::Truncate
+            }
         };
         Ok(Some((Rc::clone(&described.rows.table), operation)))
     }
@@ -126,7 +132,7 @@ impl Changes {
         if read_in.is_some_and(|last| last == transaction || !has_new_label()) {
             return Ok(());
         }
-        *read_in = Some(transaction);
+        let is_announced = read_in.replace(transaction).is_none();
         if !config.captures(&heading.schema, &heading.name) {
             inventory.pass_over(id);
             return Ok(());
@@ -143,6 +149,14 @@ impl Changes {
         inventory.write(id, (&heading.schema, &heading.name), now.definition.is_rewritten);
         if inventory.keys.settle(Rc::make_mut(&mut now.rows.table), config, capture)? {
             inventory.start_over(id, (&heading.schema, &heading.name));
+        }
+        let leaf = if now.definition.is_partitioned && is_announced && !row.is_empty() {
+            self.announced
+        } else {
+            id
+        };
+        if leaf != id || !now.definition.is_partitioned {
+            inventory.contents.write(config, (id, leaf), &now);
         }
         *described = Some(now);
         Ok(())

@@ -73,6 +73,8 @@ impl Described {
                 default: present.map(|known| known.default.clone()).unwrap_or_default(),
                 is_generated: false,
                 key_place: present.and_then(|known| known.key_place),
+                is_filled: false,
+                changed_by: 0,
             });
         }
         let size = |columns: &[Attribute]| columns.iter().filter(|column| column.key_place.is_some()).count();

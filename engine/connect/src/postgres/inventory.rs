@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::config::{PostgresConfig, Publishing};
+use super::contents::Contents;
 use super::keys::{Keys, checksum};
 use super::listing::{Captured, Listing};
 use crate::Value;
@@ -37,6 +38,7 @@ pub(super) struct Inventory {
     /// `tables` as it is stored.
     text: OnceCell<String>,
     pub(super) keys: Keys,
+    pub(super) contents: Contents,
     publication: u32,
     /// The publication had inserts, updates and deletes.
     had_all_operations: bool,
@@ -69,6 +71,7 @@ impl Inventory {
         Some(Inventory {
             tables: position.get("tables")?.as_str()?.split_whitespace().map(entry).collect::<Option<_>>()?,
             keys: Keys::read(position.get("keys")?)?,
+            contents: position.get("contents").map_or(Some(Contents::default()), Contents::read)?,
             publication: number("publication")?,
             had_all_operations: *position.get("all_operations")? == Value::Boolean(true),
             newest: number("newest_table")?,
@@ -76,7 +79,7 @@ impl Inventory {
         })
     }
 
-    pub(super) fn fields(&self) -> [(&'static str, Value); 5] {
+    pub(super) fn fields(&self) -> [(&'static str, Value); 6] {
         let text = self.text.get_or_init(|| {
             let entry = |(id, entry): (&u32, &Entry)| {
                 format!("{id}:{}:{}:{}", entry.name, entry.membership, entry.coverage)
@@ -87,6 +90,7 @@ impl Inventory {
             ("publication", i64::from(self.publication).into()),
             ("all_operations", self.had_all_operations.into()),
             ("keys", self.keys.to_value()),
+            ("contents", self.contents.to_value()),
             ("newest_table", i64::from(self.newest).into()),
             ("tables", text.as_str().into()),
         ]

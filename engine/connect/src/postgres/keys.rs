@@ -106,7 +106,7 @@ impl Keys {
             };
             return Err(Error::Fatal(format!(
                 "the key of the table {}.{} has changed from ({}) to ({}), so later changes would not replace or delete the records in {}. \
-                 Let its consumers read to the end, delete the topic unless they can do without that, and start once with \
+                 Let its consumers read to the end, delete the topic, and start once with \
                  on.key.change=snapshot",
                 table.schema,
                 table.name,

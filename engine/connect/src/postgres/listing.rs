@@ -28,7 +28,7 @@ pub(super) struct Relation {
     /// The versions of the catalog's rows that attach it to its parent, and that put it into its schema.
     versions: [String; 2],
     /// The publication sends changes under its name.
-    is_listed: bool,
+    pub(super) is_listed: bool,
     /// What its publication leaves out.
     pub(super) row_filter: String,
     pub(super) published_columns: Option<Vec<String>>,

@@ -5,11 +5,13 @@ mod catalog;
 mod changes;
 mod config;
 mod connection;
+mod contents;
 mod defaults;
 mod described;
 mod history;
 mod inventory;
 mod keys;
+mod labels;
 mod listing;
 mod login;
 mod publication;
@@ -24,12 +26,13 @@ mod tls;
 mod types;
 mod upgrade;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{BufMut as _, BytesMut};
 use pg_walstream::format_lsn;
 use postgres_protocol::escape::escape_identifier;
 use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::id::TopicName;
 use tribunal_engine::time::Duration;
 
 use self::changes::Context;
@@ -40,7 +43,7 @@ use self::inventory::Inventory;
 use self::listing::{Captured, Listing};
 use self::snapshot::{BEGIN, Snapshot};
 use self::stream::Stream;
-use self::survey::{Finding, Survey};
+use self::survey::{Finding, Found, Survey};
 use crate::capture::{CaptureConfig, Database, Lsn, Message, SnapshotMode, Status, lsn_of};
 use crate::{Converter, Error, Value};
 
@@ -75,6 +78,8 @@ pub struct Postgres<P: Platform> {
     /// The slot has a change that cannot be read.
     is_slot_stuck: bool,
     has_warned: bool,
+    /// As [`Database::refill`].
+    lost: BTreeSet<TopicName>,
 }
 
 impl<P: Platform> Postgres<P> {
@@ -92,6 +97,7 @@ impl<P: Platform> Postgres<P> {
             is_slot_stuck: false,
             session: None,
             has_warned: false,
+            lost: BTreeSet::new(),
         }
     }
 }
@@ -136,27 +142,51 @@ impl<P: Platform> Session<P> {
     async fn add_tables(
         &mut self,
         (config, capture): (&PostgresConfig, &CaptureConfig),
-        tables: &BTreeSet<u32>,
+        Found { tables, stale, .. }: &Found,
         position: Lsn,
     ) -> Result<Snapshot, Error> {
         self.ordinary.query::<0>(BEGIN).await?;
         let listing = Listing::read(&mut self.ordinary, config).await?;
-        let mut added: Vec<Captured<'_>> = Vec::new();
-        for captured in listing.captured(config).filter(|captured| tables.contains(&captured.leaf.id)) {
-            if capture.snapshot != SnapshotMode::NoData && !self.inventory.is_complete(&listing, captured) {
-                tracing::info!("taking a snapshot of {}, which was not captured before", captured.leaf);
+        let (inventory, takes_snapshots) = (&mut self.inventory, capture.snapshot != SnapshotMode::NoData);
+        // No position is given until the snapshot has ended.
+        inventory.contents.renew(stale);
+        let stale: BTreeSet<TopicName> =
+            stale.iter().map(|(schema, name)| capture.topic(schema, name)).collect();
+        let (mut added, mut replaced, mut partial) = (Vec::new(), stale.clone(), BTreeSet::new());
+        for captured @ Captured { leaf, table } in listing.captured(config) {
+            let (topic, is_found) = (capture.topic(&table.schema, &table.name), tables.contains(&leaf.id));
+            // Records without keys cannot be replaced.
+            let is_stale =
+                stale.contains(&topic) && !inventory.keys.columns(&table.schema, &table.name).is_empty();
+            if takes_snapshots && (is_stale || is_found && !inventory.is_complete(&listing, captured)) {
+                tracing::info!("taking a snapshot of {leaf}");
                 added.push(captured);
+                replaced.insert(topic);
+            } else {
+                partial.insert(topic);
             }
-            // No position is given until the snapshot has ended.
-            self.inventory.add(&listing, captured);
+            if is_found {
+                inventory.add(&listing, captured);
+            }
         }
-        self.inventory.forget_keys(&listing, config);
-        Snapshot::begin(&mut self.ordinary, (config, capture), &added, &mut self.inventory.keys, position)
-            .await
+        replaced.retain(|topic| takes_snapshots && !partial.contains(topic));
+        inventory.forget_keys(&listing, config);
+        Snapshot::begin(
+            &mut self.ordinary,
+            (config, capture),
+            (&added, replaced),
+            &mut inventory.keys,
+            position,
+        )
+        .await
     }
 }
 
 impl<P: Platform> Database for Postgres<P> {
+    fn refill(&mut self, topics: &BTreeSet<TopicName>) {
+        self.lost.clone_from(topics);
+    }
+
     async fn connect(&mut self, position: Option<&Value>) -> Result<Option<String>, Error> {
         let (config, settings) = (&self.config, (&self.config, &self.capture));
         let mut session = Session::open(&self.platform, config, &self.capture).await?;
@@ -187,6 +217,12 @@ impl<P: Platform> Database for Postgres<P> {
             publication::warn(config, &listing);
         }
         session.inventory = inventory.unwrap_or_else(|| Inventory::of(&listing, config));
+        for Captured { leaf, table } in listing.captured(config) {
+            if position.is_some() && self.lost.contains(&self.capture.topic(&table.schema, &table.name)) {
+                session.inventory.pass_over(leaf.id);
+                session.inventory.contents.lose(table);
+            }
+        }
         self.session = Some(session);
         Ok(None)
     }
@@ -215,7 +251,8 @@ impl<P: Platform> Database for Postgres<P> {
     async fn begin_snapshot(&mut self, position: Lsn) -> Result<(), Error> {
         let (session, config) = (connected(&mut self.session)?, &self.config);
         let connection = &mut session.replication;
-        if !matches!(session.reading, Reading::AtSlot) {
+        let is_at_slot = matches!(session.reading, Reading::AtSlot);
+        if !is_at_slot {
             // As for any table that is added to a slot's publication.
             let tables = Listing::read(connection, config)
                 .await?
@@ -233,9 +270,24 @@ impl<P: Platform> Database for Postgres<P> {
         listing.check(config, &self.capture)?;
         let captured: Vec<Captured<'_>> = listing.captured(config).collect();
         (session.inventory, session.history.last) = (Inventory::of(&listing, config), (position, 0));
-        let keys = &mut session.inventory.keys;
+        let Inventory { keys, contents, .. } = &mut session.inventory;
+        contents.review(connection, config, &listing).await?;
+        let mut replaced = BTreeSet::new();
+        if !is_at_slot {
+            // An interrupted snapshot may have written rows of tables that were dropped or replaced since.
+            let prefix = format!("{}.", self.capture.topic_prefix);
+            replaced.extend(self.lost.iter().filter(|topic| topic.as_str().starts_with(&prefix)).cloned());
+            for table in listing.relations.values() {
+                replaced.remove(&self.capture.topic(&table.schema, &table.name));
+            }
+            replaced.extend(contents.tables().map(|(schema, name)| self.capture.topic(schema, name)));
+            if let Some(horizon) = slot::horizon(connection, &self.capture.slot).await? {
+                contents.rewind(horizon);
+            }
+        }
         session.reading = Reading::Snapshot(
-            Snapshot::begin(connection, (config, &self.capture), &captured, keys, position).await?,
+            Snapshot::begin(connection, (config, &self.capture), (&captured, replaced), keys, position)
+                .await?,
         );
         Ok(())
     }
@@ -275,9 +327,10 @@ impl<P: Platform> Database for Postgres<P> {
                 let reached = stream.reached();
                 match survey.step(ordinary, (config, capture), inventory, reached).await? {
                     Finding::Gap(gap) => Ok(vec![Message::Gap(gap)]),
-                    Finding::Tables(tables) => {
+                    Finding::Checkpoint => Ok(vec![Message::Checkpoint]),
+                    Finding::Tables(found) => {
                         let snapshot =
-                            session.add_tables((config, capture), &tables, reached.unwrap_or(0)).await?;
+                            session.add_tables((config, capture), &found, reached.unwrap_or(0)).await?;
                         if let Reading::Stream(_, _, added) = &mut session.reading {
                             *added = Some(snapshot);
                         }
@@ -309,6 +362,14 @@ impl<P: Platform> Database for Postgres<P> {
             session.history.fields().into_iter().chain(session.inventory.fields()).collect()
         };
         self.session.as_ref().map(fields).unwrap_or_default()
+    }
+
+    fn topics(&self) -> BTreeMap<TopicName, bool> {
+        let Some(Session { inventory, .. }) = &self.session else { return BTreeMap::new() };
+        let topic = |(schema, name)| {
+            (self.capture.topic(schema, name), !inventory.keys.columns(schema, name).is_empty())
+        };
+        inventory.contents.tables().map(topic).collect()
     }
 
     async fn confirm(&mut self, received: Option<Lsn>, confirmed: Option<Lsn>) {

@@ -194,6 +194,10 @@ impl Rows {
 }
 
 /// The columns of the key cannot be left out.
-fn is_captured(config: &PostgresConfig, (schema, table): (&str, &str), column: &Attribute) -> bool {
+pub(super) fn is_captured(
+    config: &PostgresConfig,
+    (schema, table): (&str, &str),
+    column: &Attribute,
+) -> bool {
     column.key_place.is_some() || config.columns.has(&format!("{schema}.{table}.{}", column.name))
 }

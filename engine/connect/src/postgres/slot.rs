@@ -62,6 +62,15 @@ pub(super) async fn confirmed<P: Platform>(
     }
 }
 
+/// The lowest id of a transaction whose changes of the catalog it has not passed, if it exists.
+pub(super) async fn horizon<P: Platform>(
+    connection: &mut Connection<P>,
+    slot: &str,
+) -> Result<Option<u32>, Error> {
+    let query = format!("SELECT catalog_xmin FROM pg_replication_slots WHERE slot_name = {}", literal(slot));
+    Ok(connection.query(&query).await?.pop().and_then(|[horizon]| horizon.parse().ok()))
+}
+
 /// Creates it in place of an unusable one. `begin` starts a transaction that then sees the tables as they were at its position.
 pub(super) async fn create<P: Platform>(
     connection: &mut Connection<P>,

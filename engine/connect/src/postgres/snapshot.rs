@@ -6,6 +6,7 @@ use std::rc::Rc;
 use postgres_protocol::escape::escape_identifier;
 use postgres_protocol::message::backend;
 use tribunal_engine::driver::Platform;
+use tribunal_engine::id::TopicName;
 
 use super::connection::{Connection, too_large, values};
 use super::keys::Keys;
@@ -21,17 +22,18 @@ pub(super) struct Snapshot {
     /// One for each query that is not complete. The first is being read.
     tables: VecDeque<Rc<Rows>>,
     /// What precedes the rows.
-    upcoming: Option<Message>,
+    upcoming: Vec<Message>,
     position: Lsn,
     time: i64,
 }
 
 impl Snapshot {
-    /// The connection has begun a transaction, in which it has listed these tables.
+    /// The connection has begun a transaction, in which it has listed these tables. They are all that belongs into the topics
+    /// `replaced`.
     pub(super) async fn begin<P: Platform>(
         connection: &mut Connection<P>,
         (config, capture): (&PostgresConfig, &CaptureConfig),
-        captured: &[Captured<'_>],
+        (captured, replaced): (&[Captured<'_>], BTreeSet<TopicName>),
         keys: &mut Keys,
         position: Lsn,
     ) -> Result<Snapshot, Error> {
@@ -75,7 +77,10 @@ impl Snapshot {
         connection.send_query(&(parts.iter().map(query).collect::<String>() + "COMMIT")).await?;
         Ok(Snapshot {
             tables: parts.iter().map(|(table, ..)| Rc::clone(&rows[&table.id])).collect(),
-            upcoming: Some(Message::Upcoming(filled.iter().map(|id| Rc::clone(&rows[id].table)).collect())),
+            upcoming: vec![
+                Message::Upcoming(filled.iter().map(|id| Rc::clone(&rows[id].table)).collect()),
+                Message::Replaces(replaced),
+            ],
             position,
             time,
         })
@@ -86,7 +91,7 @@ impl Snapshot {
         &mut self,
         connection: &mut Connection<P>,
     ) -> Result<Vec<Message>, Error> {
-        let mut messages = Vec::from_iter(self.upcoming.take());
+        let mut messages = std::mem::take(&mut self.upcoming);
         loop {
             if let (Some(_), Some(rows)) = (connection.oversized(), self.tables.front()) {
                 return Err(too_large(&rows.table, "Add its largest column to column.exclude.list"));

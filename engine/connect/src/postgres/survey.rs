@@ -1,4 +1,4 @@
-//! Watches for tables that become captured while changes are streamed, and decides when their snapshot can begin.
+//! Watches for tables that become captured or change without an event while changes are streamed, and decides when their snapshot can begin.
 //!
 //! Such a snapshot is taken between two transactions, and the stream then goes on where it was. That repeats some changes, and ends
 //! with the same rows. It begins once the stream has reached the moment at which the table was found, so that no older change
@@ -35,16 +35,23 @@ pub(super) async fn writers<P: Platform>(
 }
 
 /// Tables that may need a snapshot.
-struct Found {
-    tables: BTreeSet<u32>,
+pub(super) struct Found {
+    /// Those that store rows, and were not captured before.
+    pub(super) tables: BTreeSet<u32>,
+    /// The schemas and names of those whose topics are stale.
+    pub(super) stale: Vec<(String, String)>,
     at: Lsn,
     writers: BTreeSet<[String; 1]>,
+    is_stored: bool,
 }
 
 pub(super) enum Finding {
     Nothing,
+    /// A snapshot is next. What was found is stored first, because a migration can be undone while the connector is down, and the rows
+    /// of an interrupted snapshot would then stay unnoticed.
+    Checkpoint,
     /// The snapshot of these tables can begin.
-    Tables(BTreeSet<u32>),
+    Tables(Found),
     Gap(String),
 }
 
@@ -86,21 +93,34 @@ impl Survey {
                 let listing = publication::complete(connection, (config, capture), listing).await?;
                 listing.check(config, capture)?;
                 let tables = inventory.update(&listing, config);
-                if tables.is_empty() && !inventory.has_stale_keys() {
+                inventory.contents.review(connection, config, &listing).await?;
+                let stale = inventory.contents.stale();
+                if tables.is_empty() && stale.is_empty() && !inventory.has_stale_keys() {
                     self.next = began.after(INTERVAL.max(connection.now().since(began) * 20));
                 } else {
                     let query = "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END";
                     let [at] = connection.query_one(query).await?;
-                    self.found =
-                        Some(Found { writers: writers(connection, &tables).await?, at: lsn(&at)?, tables });
+                    self.found = Some(Found {
+                        writers: writers(connection, &tables).await?,
+                        at: lsn(&at)?,
+                        tables,
+                        stale,
+                        is_stored: false,
+                    });
                 }
             }
             _ => {}
         }
-        let found = self.found.take_if(|found| found.writers.is_empty() && reached >= Some(found.at));
-        Ok(found.map_or(Finding::Nothing, |found| {
-            self.next = began.after(INTERVAL);
-            Finding::Tables(found.tables)
-        }))
+        Ok(match self.found.take_if(|found| found.writers.is_empty() && reached >= Some(found.at)) {
+            None => Finding::Nothing,
+            Some(found) if found.is_stored => {
+                self.next = began.after(INTERVAL);
+                Finding::Tables(found)
+            }
+            Some(found) => {
+                self.found = Some(Found { is_stored: true, ..found });
+                Finding::Checkpoint
+            }
+        })
     }
 }

@@ -5,7 +5,9 @@ mod dead_letters;
 mod offsets;
 mod sink_task;
 mod source_task;
+mod sweep;
 mod topics;
+mod written;
 
 use std::pin::pin;
 use std::rc::Rc;
@@ -13,7 +15,7 @@ use std::rc::Rc;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use tribunal_engine::client::{Admin, ClientSecurity, Consumer, Kafka, Producer};
+use tribunal_engine::client::{Admin, ClientError, ClientSecurity, Consumer, Kafka, Outcome, Producer};
 use tribunal_engine::config::Properties;
 use tribunal_engine::driver::{Clock as _, Platform, watch};
 use tribunal_engine::error::ErrorCode;
@@ -250,6 +252,10 @@ fn check_fetch(partition: &TopicPartition, error: ErrorCode) -> Result<(), Error
         }
     };
     Err(Error::Fatal(format!("cannot read {partition}: {error}. {advice}")))
+}
+
+fn all<T>(results: impl Iterator<Item = Result<T, ClientError>>) -> Outcome<Vec<T>> {
+    results.collect::<Result<_, _>>().map_or_else(Outcome::Failed, Outcome::Ok)
 }
 
 fn pairs(settings: &Properties) -> Vec<(&str, &str)> {

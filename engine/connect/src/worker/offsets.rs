@@ -9,9 +9,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
-use tribunal_engine::client::{
-    ClientError, ClientSecurity, ConsumerEvent, NewTopic, Outcome, Producer, ProducerRecord,
-};
+use tribunal_engine::client::{ClientSecurity, ConsumerEvent, NewTopic, Outcome, Producer, ProducerRecord};
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
@@ -19,7 +17,7 @@ use tribunal_engine::message::{ConfigQuery, ConfigResource, ConfigResourceType};
 use tribunal_engine::storage::{Disk as _, DiskFile, Lock};
 use tribunal_engine::time::Duration;
 
-use super::{Shared, check_fetch};
+use super::{Shared, all, check_fetch};
 use crate::config::OffsetStorage;
 use crate::limits::OFFSETS_FILE_BYTES_MAX;
 use crate::{Error, Positions, SourcePartition, Value};
@@ -48,10 +46,6 @@ impl<P: Platform> Default for OffsetStore<P> {
     fn default() -> OffsetStore<P> {
         OffsetStore { place: OnceCell::new(), lock: OnceCell::new(), connectors: RefCell::default() }
     }
-}
-
-fn all<T>(results: impl Iterator<Item = Result<T, ClientError>>) -> Outcome<Vec<T>> {
-    results.collect::<Result<_, _>>().map_or_else(Outcome::Failed, Outcome::Ok)
 }
 
 fn key(connector: &str, partition: &SourcePartition) -> String {

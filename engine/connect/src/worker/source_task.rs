@@ -4,10 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::rc::Rc;
 
+use bytes::Bytes;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use tribunal_engine::client::{ClientError, NewTopic, Outcome, Producer, ProducerRecord};
+use tribunal_engine::client::{
+    ClientError, Headers, NewTopic, Outcome, Producer, ProducerRecord, RecordMetadata,
+};
 use tribunal_engine::driver::{Clock as _, Platform, Spawner as _};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicName;
@@ -15,8 +18,11 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::Shared;
 use super::acknowledged::{Acknowledged, Ticket};
+use super::sweep::{Leftover, Replacement, Sweep};
+use super::written::Written;
 use crate::config::SourceConfig;
-use crate::{Error, Source, SourceEvent, SourceRecord};
+use crate::source::{OnAcknowledged, Replacing};
+use crate::{Error, Source, SourceEvent, SourcePartition, SourceRecord};
 
 /// The source is not polled while so many bytes wait for Kafka.
 const IN_FLIGHT_BYTES_MAX: usize = 8 << 20;
@@ -27,13 +33,15 @@ const SMALL_BYTES_MAX: usize = 16 << 10;
 const POLL: Duration = Duration::from_secs(1);
 /// After so long without an acknowledgment, the log says that the connector waits.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// The header of the records that delete a key which a source no longer has.
+const VANISHED: &str = "__tribunal.vanished";
 
 struct Sent {
     ticket: Ticket,
     topic: TopicName,
     bytes: usize,
     has_key: bool,
-    outcome: Outcome<()>,
+    outcome: Outcome<RecordMetadata>,
 }
 
 /// The records that are on their way to Kafka.
@@ -43,6 +51,8 @@ struct Writer<P: Platform> {
     producer: Producer<P>,
     /// The topics that exist, each with the size of the largest record that it has accepted.
     topics: BTreeMap<TopicName, usize>,
+    written: Rc<Written<P>>,
+    replacement: Replacement,
     can_skip: bool,
     in_flight: FuturesUnordered<LocalBoxFuture<'static, Sent>>,
     in_flight_bytes: usize,
@@ -58,13 +68,17 @@ pub(super) async fn run<P: Platform, S: Source>(
     mut source: S,
 ) -> Result<(), Error> {
     let name = config.connector.name.clone();
-    let stored = shared.offsets.positions(&name);
-    let Some(started) =
-        shared.unless_stopped(shared.retry(&name, async || source.start(&stored).await)).await
-    else {
-        return Ok(());
+    let mut stored = shared.offsets.positions(&name);
+    let start = async {
+        let written = Written::open(&shared, &name, &mut stored).await?;
+        shared.retry(&name, async || source.start(&stored).await).await.map(|()| Rc::new(written))
     };
-    started?;
+    let Some(written) = shared.unless_stopped(start).await.transpose()? else { return Ok(()) };
+    if let lost = written.lost()
+        && !lost.is_empty()
+    {
+        source.refill(&lost);
+    }
     tracing::info!("starting connector {name}");
     let mut writer = Writer {
         producer: shared.producer(
@@ -75,6 +89,8 @@ pub(super) async fn run<P: Platform, S: Source>(
         shared: Rc::clone(&shared),
         config,
         topics: BTreeMap::new(),
+        written: Rc::clone(&written),
+        replacement: Replacement::default(),
         can_skip: S::CAN_SKIP,
         in_flight: FuturesUnordered::new(),
         in_flight_bytes: 0,
@@ -82,10 +98,17 @@ pub(super) async fn run<P: Platform, S: Source>(
         acknowledged: Acknowledged::default(),
         skipped: 0,
     };
+    let mut changed = pin!(written.watch());
     let ended = loop {
         let next_commit = shared.now().after(shared.config.flush_interval);
+        let copy = async {
+            match select(changed.as_mut(), pin!(writer.copy(&mut source, next_commit))).await {
+                Either::Left((error, _)) => Err(error),
+                Either::Right((copied, _)) => copied,
+            }
+        };
         // A commit is never interrupted.
-        match shared.unless_stopped(writer.copy(&mut source, next_commit)).await {
+        match shared.unless_stopped(copy).await {
             Some(Ok(true)) => writer
                 .commit(&mut source)
                 .await
@@ -142,13 +165,14 @@ impl<P: Platform> Writer<P> {
                 source.keep_alive().await;
             } else {
                 match self.meanwhile(source.poll(limit)).await? {
-                    Ok(Some(events)) => self.send_all(events).await?,
+                    Ok(Some(events)) => self.send_all(source, events).await?,
                     Ok(None) => return self.drain().await.map(|()| false),
                     Err(Error::Retriable(problem)) => {
                         shared.back_off(&self.config.connector.name, &problem).await;
                     }
                     Err(error) => return Err(error),
                 }
+                self.written.follow(source);
                 if source.needs_flush() {
                     break;
                 }
@@ -187,7 +211,7 @@ impl<P: Platform> Writer<P> {
     }
 
     /// Creates the missing topics of these events, all at once.
-    async fn ensure_topics(&mut self, events: &[SourceEvent]) -> Result<(), Error> {
+    async fn ensure_topics(&mut self, source: &impl Source, events: &[SourceEvent]) -> Result<(), Error> {
         let topics = events.iter().flat_map(|event| &event.records).map(|record| &record.topic);
         let topics = topics.chain(
             events.iter().flat_map(|event| &event.upcoming).filter(|_| self.shared.config.creates_topics),
@@ -198,16 +222,26 @@ impl<P: Platform> Writer<P> {
             let new =
                 |topic: &&TopicName| NewTopic { name: topic.to_string(), ..self.config.new_topic.clone() };
             let (shared, topics) = (Rc::clone(&self.shared), unknown.iter().map(new).collect());
-            self.meanwhile(shared.ensure_topics(topics, shared.config.creates_topics)).await??;
+            let found = self.meanwhile(shared.ensure_topics(topics, shared.config.creates_topics)).await??;
+            self.written.admit(source, found).await?;
             self.producer.expect_topics(unknown.iter().copied());
             self.topics.extend(unknown.into_iter().map(|topic| (topic.clone(), SMALL_BYTES_MAX)));
         }
         Ok(())
     }
 
-    async fn send_all(&mut self, events: Vec<SourceEvent>) -> Result<(), Error> {
-        self.ensure_topics(&events).await?;
+    async fn send_all(&mut self, source: &mut impl Source, events: Vec<SourceEvent>) -> Result<(), Error> {
+        self.ensure_topics(source, &events).await?;
         for event in events {
+            if let Some(bound) = event.replacing {
+                self.drain().await?;
+                match (bound, std::mem::take(&mut self.replacement)) {
+                    (Replacing::Begin(topics), _) => self.replacement = Replacement::of(topics),
+                    (Replacing::End, replacement) => {
+                        self.sweep(source, &event.partition, replacement).await?;
+                    }
+                }
+            }
             let ticket = self.acknowledged.submit(event.partition, event.records.len(), event.position);
             for record in event.records {
                 // No later record may overtake one that the topic refuses.
@@ -215,6 +249,57 @@ impl<P: Platform> Writer<P> {
                     self.drain().await?;
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// Deletes the keys that a replacement has not written again.
+    async fn sweep(
+        &mut self,
+        source: &mut impl Source,
+        origin: &SourcePartition,
+        replacement: Replacement,
+    ) -> Result<(), Error> {
+        let Some(mut sweep) = Sweep::begin(&self.shared, &self.config.connector, replacement).await? else {
+            return Ok(());
+        };
+        let (converter, mut counts) =
+            (self.config.connector.value_converter, BTreeMap::<TopicName, u64>::new());
+        while let Some(leftovers) = sweep.next().await? {
+            for Leftover { record, has_moved } in leftovers {
+                let (topic, partition) = (record.partition.topic, Some(record.partition.partition));
+                let values = source.deletion(converter.read(record.value.as_ref()).unwrap_or_default());
+                if values.is_empty() {
+                    continue;
+                }
+                if has_moved {
+                    return Err(Error::Fatal(format!(
+                        "the topic {topic} has a row under two forms of its key or in two partitions, so its older record would never be \
+                         replaced. Let its consumers read to the end, delete the topic, and start the worker again. The connector then \
+                         writes the topic anew"
+                    )));
+                }
+                let ticket = self.acknowledged.submit(origin.clone(), values.len(), None);
+                for value in values {
+                    let value = converter.write(&value).map_err(|problem| {
+                        Error::Fatal(format!("cannot convert a value for {topic}: {problem}"))
+                    })?;
+                    let record = ProducerRecord {
+                        topic: topic.clone(),
+                        partition,
+                        key: record.key.clone(),
+                        value,
+                        timestamp: None,
+                    };
+                    self.produce(record, vec![(Bytes::from(VANISHED), None)], None, ticket.clone())?;
+                }
+                *counts.entry(topic).or_default() += 1;
+            }
+            self.drain().await?;
+            source.keep_alive().await;
+        }
+        for (topic, count) in counts {
+            tracing::info!("deleted {count} rows from {topic} that its table no longer has");
         }
         Ok(())
     }
@@ -237,14 +322,33 @@ impl<P: Platform> Writer<P> {
                         .map(|()| false);
                 }
             };
-        let bytes = RECORD_OVERHEAD + key.iter().chain(&value).map(|bytes| bytes.len()).sum::<usize>();
+        self.produce(
+            ProducerRecord { topic, partition, key, value, timestamp },
+            headers,
+            on_acknowledged,
+            ticket,
+        )
+    }
+
+    /// The same for a record that is converted.
+    fn produce(
+        &mut self,
+        record: ProducerRecord,
+        headers: Headers,
+        on_acknowledged: Option<OnAcknowledged>,
+        ticket: Ticket,
+    ) -> Result<bool, Error> {
+        let (topic, key, value) = (record.topic.clone(), &record.key, &record.value);
+        let bytes = RECORD_OVERHEAD + key.iter().chain(value).map(|bytes| bytes.len()).sum::<usize>();
         let (has_key, is_largest) =
             (key.is_some(), bytes > SMALL_BYTES_MAX && Some(&bytes) > self.topics.get(&topic));
-        let record = ProducerRecord { topic: topic.clone(), partition, key, value, timestamp };
         // Once tokio's budget is used up, every acknowledged record would be polled again in each turn.
         let sending = tokio::task::unconstrained(self.producer.send_with_headers(record, headers));
         let mut sending = Box::pin(sending.map(move |outcome| {
-            let outcome = outcome.map(|written| on_acknowledged.into_iter().for_each(|call| call(&written)));
+            let outcome = outcome.map(|written| {
+                on_acknowledged.into_iter().for_each(|call| call(&written));
+                written
+            });
             Sent { ticket, topic, bytes, has_key, outcome }
         }));
         if self.in_flight.is_empty() {
@@ -263,7 +367,8 @@ impl<P: Platform> Writer<P> {
         self.in_flight_bytes -= bytes;
         self.waiting_since = self.shared.now();
         match outcome {
-            Outcome::Ok(()) => {
+            Outcome::Ok(written) => {
+                self.replacement.acknowledge(written);
                 self.acknowledged.acknowledge(&ticket);
                 if bytes > SMALL_BYTES_MAX {
                     self.topics.entry(topic).and_modify(|largest| *largest = bytes.max(*largest));
@@ -317,7 +422,8 @@ impl<P: Platform> Writer<P> {
             let stored = self.shared.offsets.store(&self.shared, name, positions).await;
             stored.map_err(|problem| Error::Retriable(format!("its offsets are not stored: {problem}")))?;
             source.stored(&std::mem::take(positions)).await;
+            self.written.settle();
         }
-        Ok(())
+        self.written.store().await
     }
 }

@@ -6,6 +6,7 @@ use tribunal_engine::client::{ClientError, NewTopic, Outcome};
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicName;
+use tribunal_engine::message::MetadataTopic;
 use tribunal_engine::time::Duration;
 
 use super::Shared;
@@ -17,6 +18,20 @@ const PAUSES: (Duration, Duration) = (Duration::from_millis(2), Duration::from_m
 const PARTITIONS_AT_ONCE: usize = 2000;
 /// After so long without an answer, the log says that the worker waits.
 const PATIENCE: Duration = Duration::from_secs(5);
+
+/// What tells a topic from an earlier one of its name, and decides the partition of a key.
+pub(super) struct Identity {
+    /// Kafka before 2.8 gives every topic the same.
+    pub(super) id: String,
+    pub(super) partitions: usize,
+}
+
+impl Identity {
+    fn of(topic: &MetadataTopic) -> Option<Identity> {
+        let partitions = topic.partitions.len();
+        (partitions > 0).then(|| Identity { id: topic.id.0.to_string(), partitions })
+    }
+}
 
 impl<P: Platform> Shared<P> {
     /// Repeats a question until the cluster answers it, unless the worker lacks the right to `action`.
@@ -41,17 +56,42 @@ impl<P: Platform> Shared<P> {
         }
     }
 
-    /// Waits until a topic exists, and returns its number of partitions.
-    pub(super) async fn ensure_topic(&self, topic: &NewTopic) -> Result<usize, Error> {
-        Ok(self.ensure_topics(vec![topic.clone()], true).await?.into_values().sum())
+    /// What these topics are now, with `None` for those that do not exist.
+    pub(super) async fn identify(
+        &self,
+        topics: Vec<TopicName>,
+    ) -> Result<BTreeMap<TopicName, Option<Identity>>, Error> {
+        if topics.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let described = self
+            .ask("describe topics", async || self.admin.describe_topics(Some(topics.clone())).await)
+            .await?;
+        // Any other error says nothing about the topic.
+        let identify = |topic: MetadataTopic| {
+            let identity = Identity::of(&topic);
+            let is_known = identity.is_some() || topic.error == ErrorCode::UnknownTopicOrPartition;
+            Some((topic.name.filter(|_| is_known)?, identity))
+        };
+        Ok(described.into_iter().filter_map(identify).collect())
     }
 
-    /// Waits until all these topics exist, and returns their numbers of partitions.
+    /// Waits until a topic exists, and returns its number of partitions.
+    pub(super) async fn ensure_topic(&self, topic: &NewTopic) -> Result<usize, Error> {
+        Ok(self
+            .ensure_topics(vec![topic.clone()], true)
+            .await?
+            .into_values()
+            .map(|topic| topic.partitions)
+            .sum())
+    }
+
+    /// Waits until all these topics exist, and returns what they are.
     pub(super) async fn ensure_topics(
         &self,
         mut missing: Vec<NewTopic>,
         may_create: bool,
-    ) -> Result<BTreeMap<TopicName, usize>, Error> {
+    ) -> Result<BTreeMap<TopicName, Identity>, Error> {
         for NewTopic { name, .. } in &missing {
             TopicName::check(name)
                 .map_err(|problem| Error::Fatal(format!("cannot write to the topic {name}: {problem}")))?;
@@ -69,8 +109,7 @@ impl<P: Platform> Shared<P> {
                     "cannot write to {name}: TOPIC_AUTHORIZATION_FAILED. Allow Write on the topic"
                 )));
             }
-            let existing = described.into_iter().filter(|topic| !topic.partitions.is_empty());
-            found.extend(existing.filter_map(|topic| Some((topic.name?, topic.partitions.len()))));
+            found.extend(described.iter().filter_map(|topic| topic.name.clone().zip(Identity::of(topic))));
             missing.retain(|topic| !found.contains_key(&TopicName::new(&topic.name)));
             let Some(first) = missing.first() else { return Ok(found) };
             if may_create {
