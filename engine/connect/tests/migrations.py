@@ -196,7 +196,7 @@ class Tables(Case):
         self.capture()
         self.migrate()
         self.database.sql(
-            "alter table harmless alter v set not null, alter v set default 'x', alter v type varchar(99); alter table harmless alter v type text;"
+            "alter table harmless alter v set not null, alter v set default 'x', alter v type varchar;"
             "create index on harmless (v); comment on table harmless is 'x'; vacuum full harmless; cluster harmless using harmless_pkey; reindex table harmless"
         )
         worker = self.stream()

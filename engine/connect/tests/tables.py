@@ -92,7 +92,9 @@ class Columns(Case):
         self.capture("alter table t rename remark to note", decimal_handling_mode="double")
         gone = next(event["after"] for event in self.events("t") if event and event["op"] == "u" and event["after"]["id"] == 2)
         self.assertEqual(gone, {"id": 2, "n": 2, "note": "__debezium_unavailable_value", "vector": None, "prices": None})
-        self.assert_copied("t")
+        # The renamed column also causes a snapshot, which must not stand in for these values.
+        changed = {event["after"]["id"]: event["after"] for event in self.events("t") if event and event["op"] in "cu"}
+        self.assertEqual([changed[1], changed[4]], self.rows("t"))
 
     def test_a_replaced_enum(self):
         self.database.sql("create type state as enum ('new', 'old'); create domain count as int; create table t (id int primary key, s state, all_s state[], n count)")
@@ -137,6 +139,8 @@ class Tables(Case):
         )
         self.await_copy("loaded")
         self.await_copy("c")
+        # The slot passes this change only after the snapshots.
+        self.database.sql("create table staging (id int primary key)")
         self.catch_up()
         self.stop(worker)
         self.capture("insert into a values (1)")
@@ -253,7 +257,7 @@ class Tables(Case):
         self.database.sql("".join(f"create table t{n} (id int primary key); insert into t{n} select generate_series(1, 10);" for n in range(1000)))
         start = time.monotonic()
         self.stream()
-        self.wait_for("the position", lambda: (self.folder / "connect.offsets").stat().st_size > 0)
+        self.wait_for("the position", lambda: "transaction_end" in (self.folder / "connect.offsets").read_text())
         print(f"1000 tables in {time.monotonic() - start:.1f} s")
         names = topics.names(CLUSTER["bootstrap.servers"], f"{self.name}.")
         found = {(record.topic(), json.loads(record.key())["id"]) for record in topics.read(CLUSTER["bootstrap.servers"], *names)}

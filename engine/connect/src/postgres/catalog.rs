@@ -40,6 +40,8 @@ pub(super) struct Definition {
     pub(super) is_rewritten: bool,
     /// The number of its file; 0 if it is partitioned.
     pub(super) file: u32,
+    /// The number of each dropped column, and the transaction that dropped it.
+    pub(super) dropped: Vec<(i16, u32)>,
     /// The key is a unique index that is neither the primary key nor the replica identity.
     pub(super) has_implied_key: bool,
     /// Its key is checked only at the commit, and its rows can be updated.
@@ -67,7 +69,8 @@ pub(super) async fn definitions<P: Platform>(
         "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relfilenode, k.is_implied, \
            NOT k.indimmediate AND c.relreplident = 'f', attnum, attname, atttypid, atttypmod, \
            attnotnull OR t.typnotnull, CASE WHEN attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, attgenerated <> '', \
-           array_position(k.numbers, attnum), atthasmissing, pg_attribute.xmin \
+           array_position(k.numbers, attnum), atthasmissing, pg_attribute.xmin, \
+           (SELECT json_agg(ARRAY[x.attnum, x.xmin::text::int8]) FROM pg_attribute x WHERE x.attrelid = c.oid AND x.attisdropped) \
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
          LEFT JOIN LATERAL (SELECT (indkey::int2[])[0:indnkeyatts - 1] numbers, NOT (indisreplident OR indisprimary) is_implied, indimmediate \
            FROM pg_index JOIN pg_class i ON i.oid = indexrelid \
@@ -79,16 +82,17 @@ pub(super) async fn definitions<P: Platform>(
         ids(tables)
     );
     let mut definitions = BTreeMap::new();
-    for row in connection.query::<17>(&query).await? {
+    for row in connection.query::<18>(&query).await? {
         let [id, schema, table, is_partitioned, file, is_implied, is_deferrable, column @ ..] = row;
         let [number, name, type_id, type_modifier, is_required, default, is_generated, key_place, rest @ ..] =
             column;
-        let [is_filled, changed_by] = rest;
+        let [is_filled, changed_by, dropped] = rest;
         let definition = definitions.entry(id.parse().unwrap_or(0)).or_insert_with(|| Definition {
             quoted: quoted(&schema, &table),
             is_partitioned: is_partitioned == "t",
             is_rewritten: file != id,
             file: file.parse().unwrap_or(0),
+            dropped: serde_json::from_str(&dropped).unwrap_or_default(),
             has_implied_key: is_implied == "t",
             has_deferrable_key: is_deferrable == "t",
             columns: Vec::new(),

@@ -54,6 +54,11 @@ impl Layout {
     fn first(id: u32, name: u32) -> Layout {
         Layout { name, coverage: None, file: id, width: 0, columns: 0 }
     }
+
+    /// Whether a column is newer, given its number and the transaction that last altered it. The ids of transactions wrap around.
+    fn precedes(self, (number, changed_by): (i16, u32), horizon: u32) -> bool {
+        number > self.width && changed_by.wrapping_sub(horizon).cast_signed() >= 0
+    }
 }
 
 /// A column's name and type, without the limits of length and precision, which do not show in its values.
@@ -69,36 +74,45 @@ fn outline(column: &Attribute) -> (&str, u32, i32) {
 }
 
 /// The captured columns of a table that stores rows.
-struct Columns<'d>(Vec<&'d Attribute>);
+struct Columns<'d> {
+    captured: Vec<&'d Attribute>,
+    definition: &'d Definition,
+}
 
 impl<'d> Columns<'d> {
     fn new(config: &PostgresConfig, name: (&str, &str), definition: &'d Definition) -> Columns<'d> {
         let is_written = |column: &&Attribute| !column.is_generated && is_captured(config, name, column);
-        Columns(definition.columns.iter().filter(is_written).collect())
+        Columns { captured: definition.columns.iter().filter(is_written).collect(), definition }
     }
 
     fn checksum(&self, width: i16) -> u32 {
-        self.0.iter().filter(|column| column.number <= width).fold(0, |sum, column| {
+        self.captured.iter().filter(|column| column.number <= width).fold(0, |sum, column| {
             let (name, type_id, modifier) = outline(column);
             crc32c::crc32c_append(sum, format!("{} {name} {type_id} {modifier};", column.number).as_bytes())
         })
     }
 
     fn apply(&self, layout: Layout) -> Layout {
-        let width = self.0.last().map_or(0, |column| column.number);
+        let Definition { columns, dropped, .. } = self.definition;
+        let numbers =
+            columns.iter().map(|column| column.number).chain(dropped.iter().map(|(number, _)| *number));
+        let width = numbers.max().unwrap_or(0);
         Layout { width, columns: self.checksum(width), ..layout }
     }
 
-    /// Those that were added since the table was last seen. The ids of transactions wrap around.
+    /// Those that were added since the table was last seen.
     fn added(&self, before: Layout, horizon: u32) -> impl Iterator<Item = &'d Attribute> {
-        self.0.iter().copied().filter(move |column| {
-            column.number > before.width && column.changed_by.wrapping_sub(horizon).cast_signed() >= 0
-        })
+        self.captured
+            .iter()
+            .copied()
+            .filter(move |column| before.precedes((column.number, column.changed_by), horizon))
     }
 
     /// What has changed the values of the rows, as far as the catalog shows it.
     fn change(&self, before: Layout, horizon: u32) -> Option<&'static str> {
-        if self.checksum(before.width) != before.columns {
+        if self.checksum(before.width) != before.columns
+            || self.definition.dropped.iter().any(|column| before.precedes(*column, horizon))
+        {
             return Some(ALTERED);
         }
         self.added(before, horizon).any(|column| column.is_filled).then_some("got a column with a default")
@@ -249,7 +263,7 @@ impl Contents {
         let now = Columns::new(config, (schema, name), &described.definition);
         let is_present = |sent: &Attribute| {
             !is_captured(config, (schema, name), sent)
-                || now.0.iter().any(|column| outline(column) == outline(sent))
+                || now.captured.iter().any(|column| outline(column) == outline(sent))
         };
         let layout = self.layouts.entry(leaf).or_insert(Layout::first(leaf, key));
         if layout.name != key || described.definition.columns.is_empty() {
@@ -288,7 +302,7 @@ impl Contents {
             if let Some(horizon) = self.horizon.filter(|_| !self.stale.contains(&key)) {
                 if let Some(reason) = columns.change(before, horizon) {
                     self.mark(key, reason);
-                } else if columns.0.iter().any(|column| renamed.contains(&column.type_id)) {
+                } else if columns.captured.iter().any(|column| renamed.contains(&column.type_id)) {
                     self.mark(key, "has an enum with a renamed label");
                 } else if definition.file != before.file
                     && !has_same_rows(connection, leaf, horizon, columns.added(before, horizon)).await?
