@@ -5,6 +5,7 @@ import os
 import random
 import subprocess
 import time
+from unittest import mock
 
 from case import CLUSTER, DatabaseCase, create, decoded, delete, read, rows_of, slow
 from confluent_kafka import Producer
@@ -111,6 +112,19 @@ class Topics(Case):
         self.fails(self.connector, "delete the topic")
         delete(topic)
         self.stream()
+        self.await_copy("t")
+
+    @slow
+    def test_a_new_cluster(self):
+        self.database.sql(tables("t"))
+        self.capture()
+        serve = [os.environ["TRIBUNAL"], "serve", "--port", "0", "--brokers", "1", "--log-level", "error"]
+        cluster = self.enterContext(subprocess.Popen(serve, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(cluster.terminate)
+        ready = next(line for line in cluster.stdout if line.startswith("ready: "))
+        self.enterContext(mock.patch.dict(CLUSTER, {"bootstrap.servers": ready.split()[1].removeprefix("bootstrap.servers=")}))
+        self.stream()
+        self.database.sql("insert into t values (101, 'new')")
         self.await_copy("t")
 
     @slow
@@ -264,6 +278,12 @@ class Tables(Case):
         self.await_copy("t")
         self.await_copy("born")
         self.await_empty("brief")
+
+    @slow
+    def test_a_position_with_nan_is_recognized(self):
+        self.database.sql(tables("t") + "create table odd (id float8 primary key default 'NaN'); insert into odd values (1)")
+        self.stream()
+        self.await_listing("t")
 
     @slow
     def test_a_renamed_label(self):

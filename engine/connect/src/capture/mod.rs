@@ -432,7 +432,9 @@ impl<C: Clock, D: Database> Source for Capture<C, D> {
     }
 
     async fn stored(&mut self, positions: &Positions) {
-        self.is_at_checkpoint &= positions.get(&self.partition) != self.last.as_ref();
+        // The default of a key can be NaN, which equals itself only as text.
+        self.is_at_checkpoint = self.is_at_checkpoint
+            && positions.get(&self.partition).map(Value::to_json) != self.last.as_ref().map(Value::to_json);
         // A position from before a new snapshot says nothing about the slot.
         let is_current = |stored: &Lsn| self.origin <= *stored && Some(*stored) <= self.emitted;
         self.stored = positions.get(&self.partition).and_then(lsn_of).filter(is_current);

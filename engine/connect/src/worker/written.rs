@@ -88,8 +88,16 @@ impl<P: Platform> Written<P> {
     pub(super) fn follow(&self, source: &impl Source) {
         let now = self.shared.now();
         if self.wanted.borrow().is_empty() || now.since(self.asked_at.get()) >= SOON {
-            self.asked_at.set(now);
-            self.wanted.send_replace(source.topics());
+            self.ask(source);
+        }
+    }
+
+    fn ask(&self, source: &impl Source) {
+        self.asked_at.set(self.shared.now());
+        let topics = source.topics();
+        // A source without such topics causes no wake-up.
+        if *self.wanted.borrow() != topics {
+            self.wanted.send_replace(topics);
         }
     }
 
@@ -99,7 +107,7 @@ impl<P: Platform> Written<P> {
         source: &impl Source,
         topics: BTreeMap<TopicName, Identity>,
     ) -> Result<(), Error> {
-        self.wanted.send_replace(source.topics());
+        self.ask(source);
         for (topic, now) in topics {
             self.compare(&topic, Some(now))?;
             self.used.borrow_mut().insert(topic);
