@@ -1,6 +1,6 @@
 //! One cluster of a flow, and requests to it that outlast an outage.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -19,6 +19,8 @@ use tribunal_engine::time::Duration;
 
 pub(crate) const POLL: Duration = Duration::from_secs(1);
 pub(crate) const PAUSE: Duration = Duration::from_millis(100);
+/// The log repeats that something cannot be read no more often than this.
+pub(crate) const REMINDER: Duration = Duration::from_secs(60);
 /// After so long without an answer, the log says that the mirror waits.
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -110,14 +112,9 @@ impl<P: Platform> Cluster<P> {
     }
 
     /// Those of these topics that the mirror may not describe. A list of all topics leaves them out without a word.
-    pub(crate) async fn hidden(&self, names: impl Iterator<Item = TopicName>) -> Vec<TopicName> {
+    pub(crate) async fn denied(&self, names: impl Iterator<Item = TopicName>) -> BTreeSet<TopicName> {
         let names: Vec<TopicName> = names.collect();
-        if names.is_empty() {
-            return names;
-        }
-        let topics =
-            self.ask(async || self.admin.describe_topics(Some(names.clone())).await).await.into_iter();
-        topics.filter(|topic| topic.error.is_denial()).filter_map(|topic| topic.name).collect()
+        self.ask(async || self.admin.denied_topics(names.clone()).await).await
     }
 
     /// An offset of each partition that still exists.
@@ -169,6 +166,22 @@ impl<P: Platform> Cluster<P> {
                 }
                 _ => {}
             }
+        }
+    }
+
+    /// Reads one of the mirror's own topics, if it is among `topics`. One that an ACL hides is not taken to be empty.
+    pub(crate) async fn read_topic(
+        &self,
+        topic: &TopicName,
+        topics: &Topics,
+        take: impl FnMut(&ConsumedRecord),
+    ) {
+        if let Some(found) = topics.get(topic) {
+            self.read(partitions_of(topic, found.partitions.len()), take).await;
+        } else if !self.denied(std::iter::once(topic.clone())).await.is_empty() {
+            self.deny("Read", topic);
+            // The refusal ends the flow or the status.
+            std::future::pending::<()>().await;
         }
     }
 

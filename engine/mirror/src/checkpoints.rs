@@ -22,13 +22,15 @@ pub(crate) fn remember(checkpoints: &mut Checkpoints, checkpoint: Checkpoint) {
     checkpoints.entry(checkpoint.group.clone()).or_default().insert(checkpoint.partition.clone(), checkpoint);
 }
 
+/// Takes a record of the checkpoints topic.
+pub(crate) fn take(checkpoints: &mut Checkpoints, record: &ConsumedRecord) {
+    decoded(record, Checkpoint::decode).into_iter().for_each(|one| remember(checkpoints, one));
+}
+
 /// Those that the target has stored. Their topic must exist.
 pub(crate) async fn stored<P: Platform>(config: &FlowConfig, target: &Cluster<P>) -> Checkpoints {
     let mut all = Checkpoints::new();
-    let take = |record: &ConsumedRecord| {
-        decoded(record, Checkpoint::decode).into_iter().for_each(|one| remember(&mut all, one));
-    };
-    target.read(partitions_of(&config.checkpoints_topic(), 1), take).await;
+    target.read(partitions_of(&config.checkpoints_topic(), 1), |record| take(&mut all, record)).await;
     all
 }
 

@@ -19,6 +19,7 @@ use tribunal_engine::variant::{MirrorBug, ProtocolVariant};
 use crate::FlowConfig;
 use crate::ask::Cluster;
 use crate::checkpoints::Checkpoints;
+use crate::inventory::Inventory;
 use crate::owner::Owner;
 use crate::position::CONNECTOR;
 use crate::replay::Replay;
@@ -49,6 +50,7 @@ pub(crate) struct Shared<P: Platform> {
     pub(crate) observer: Box<dyn Observer>,
     pub(crate) bug: MirrorBug,
     pub(crate) topics: watch::Sender<BTreeMap<TopicName, Mirrored>>,
+    pub(crate) inventory: RefCell<Inventory>,
     /// Asks for the ids of the topics to be compared now.
     pub(crate) check_ids: Notify,
     /// They are unchanged.
@@ -67,6 +69,15 @@ impl<P: Platform> Shared<P> {
     pub(crate) fn now(&self) -> Instant {
         self.source.clock().now().mono
     }
+
+    /// The copy cannot be what it should be. `remedy` begins a sentence, which ends with the setting that accepts this.
+    pub(crate) fn fail_or_continue(&self, what: &str, remedy: &str) -> Result<(), Error> {
+        if self.config.fails_on_loss {
+            return Err(Error::Fatal(format!("{what}. {remedy}, set on.source.loss=continue for one start")));
+        }
+        tracing::error!("{}: {what}; continuing, because on.source.loss=continue", self.config);
+        Ok(())
+    }
 }
 
 /// One direction between two clusters. If two processes run it, one of them fails.
@@ -82,6 +93,7 @@ impl<P: Platform> Flow<P> {
             observer: Box::new(()),
             bug: MirrorBug::None,
             topics: watch::Sender::default(),
+            inventory: RefCell::default(),
             check_ids: Notify::new(),
             ids_checked: Notify::new(),
             replays: RefCell::default(),
@@ -160,6 +172,8 @@ impl<P: Platform> Flow<P> {
                 shared.emit_checkpoints().boxed_local(),
                 shared.sync_groups().boxed_local(),
             ]);
+            // The clusters of a scenario have no ACLs.
+            parts.extend((!shared.config.predicts_mirrormaker).then(|| shared.report_hidden().boxed_local()));
         }
         let mut failure = None;
         let until_stopped = async {

@@ -45,6 +45,7 @@ impl<P: Platform> Shared<P> {
         // The whole target may have been replaced.
         if let Some(topic) = config.new_offsets_topic() {
             self.target.create(topic, "offset.storage.replication.factor").await?;
+            self.restore_inventory().await?;
         }
         if config.checkpoints.is_some() {
             self.create_checkpoints_topic().await?;

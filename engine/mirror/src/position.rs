@@ -22,14 +22,20 @@ pub(crate) fn stored_as(alias: &str, partition: &TopicPartition) -> SourcePartit
     ]))
 }
 
-/// The partition that a key of the offsets topic is about, if it is one of the cluster `alias`.
-pub(crate) fn partition_of(alias: &str, key: &[u8]) -> Option<TopicPartition> {
+/// What a key of the offsets topic is about, if it is one of this connector and of the cluster `alias`.
+pub(crate) fn key_of(connector: &str, alias: &str, key: &[u8]) -> Option<Value> {
     let Value::Array(key) = Value::from_json(key)? else { return None };
-    let [connector, partition] = &key[..] else { return None };
-    let (topic, index) =
-        (partition.get("topic")?.as_str()?, partition.get("partition")?.as_integer()?.try_into().ok()?);
-    (connector.as_str()? == CONNECTOR && partition.get("cluster")?.as_str()? == alias)
-        .then(|| TopicPartition::new(topic, index))
+    let [name, about] = <[Value; 2]>::try_from(key).ok()?;
+    (name.as_str()? == connector && about.get("cluster")?.as_str()? == alias).then_some(about)
+}
+
+/// The partition of the cluster `alias` whose position has this key.
+pub(crate) fn partition_of(alias: &str, key: &[u8]) -> Option<TopicPartition> {
+    let about = key_of(CONNECTOR, alias, key)?;
+    Some(TopicPartition::new(
+        about.get("topic")?.as_str()?,
+        about.get("partition")?.as_integer()?.try_into().ok()?,
+    ))
 }
 
 /// The ids of a topic and of its copy. Kafka before 2.8 has none, and gives [`TopicId::ZERO`].
@@ -47,12 +53,14 @@ pub(crate) struct Stored {
     pub(crate) last: Option<Mark>,
     /// The copy has reached at least this offset.
     pub(crate) remote_end: Offset,
+    /// How many offsets before the position were never mirrored, because a setting has allowed that.
+    pub(crate) missed: u64,
     topic_id: Option<String>,
     remote_topic_id: Option<String>,
 }
 
 /// Whether a stored id is that of a topic; `None` if either is not known.
-fn is_id(stored: Option<&str>, id: TopicId) -> Option<bool> {
+pub(crate) fn is_id(stored: Option<&str>, id: TopicId) -> Option<bool> {
     let stored = stored.filter(|stored| id != TopicId::ZERO && *stored != TopicId::ZERO.0.to_string())?;
     Some(stored == id.0.to_string())
 }
@@ -63,6 +71,7 @@ impl Stored {
             position,
             last: None,
             remote_end: Offset::ZERO,
+            missed: 0,
             topic_id: Some(ids.source.0.to_string()),
             remote_topic_id: Some(ids.remote.0.to_string()),
         }
@@ -83,18 +92,22 @@ impl Stored {
                 .map(Offset)
                 .zip(number("last_checksum").and_then(|sum| sum.try_into().ok())),
             remote_end: number("remote_end").map_or(Offset::ZERO, Offset),
+            missed: number("missed").and_then(|count| count.try_into().ok()).unwrap_or(0),
             topic_id: text("topic_id"),
             remote_topic_id: text("remote_topic_id"),
         })
     }
 
     pub(crate) fn encode(self) -> Value {
-        let position = Value::structure([
+        let mut position = Value::structure([
             ("offset", (self.position.offset.0 - 1).into()),
             ("leader_epoch", i64::from(self.position.leader_epoch.0).into()),
             ("topic_id", self.topic_id.map_or(Value::Null, Value::from)),
             ("remote_topic_id", self.remote_topic_id.map_or(Value::Null, Value::from)),
         ]);
+        if self.missed > 0 {
+            position = position.with("missed", i64::try_from(self.missed).unwrap_or(i64::MAX));
+        }
         self.last.into_iter().fold(position, |position, (offset, checksum)| {
             position
                 .with("last_offset", offset.0)

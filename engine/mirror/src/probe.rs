@@ -1,12 +1,12 @@
-//! Reads one record of each of many partitions.
+//! Reads one record of each of many partitions, or finds out whether that is allowed.
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::client::ConsumedRecord;
+use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent};
 use tribunal_engine::config::Properties;
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::epoch::LeaderEpoch;
-use tribunal_engine::id::TopicPartition;
+use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Timestamp};
 
@@ -64,18 +64,50 @@ pub(crate) enum Next {
     End(Offset),
 }
 
+fn consumer<P: Platform>(cluster: &Cluster<P>, settings: &Properties) -> Consumer<P> {
+    let mut settings = settings.clone();
+    settings.extend(
+        [("fetch.max.wait.ms", "10"), ("max.partition.fetch.bytes", "65536")]
+            .map(|(name, value)| (name.into(), value.into())),
+    );
+    cluster.consumer("mirror-status", &settings)
+}
+
+/// Fetches from one offset of each topic. Returns whether the topics may be read, and leaves out those that get no response.
+pub(crate) async fn may_read<P: Platform>(
+    cluster: &Cluster<P>,
+    settings: &Properties,
+    from: BTreeMap<TopicPartition, Offset>,
+) -> BTreeMap<TopicName, bool> {
+    let (consumer, mut found) = (consumer(cluster, settings), BTreeMap::new());
+    consumer.assign(from.keys().cloned().collect());
+    from.iter().for_each(|(partition, offset)| _ = consumer.seek(partition, *offset));
+    let deadline = cluster.clock().now().mono.after(PATIENCE);
+    while found.len() < from.len() && cluster.clock().now().mono < deadline {
+        for record in consumer.poll(PAUSE).await {
+            consumer.pause(&record.partition);
+        }
+        // A partition has a lag once a fetch has succeeded, even one without records.
+        found.extend(consumer.metrics().records_lag.into_keys().map(|partition| (partition.topic, true)));
+        found.extend(consumer.take_events().into_iter().filter_map(|event| match event {
+            ConsumerEvent::TopicDenied { topic } => Some((topic, false)),
+            ConsumerEvent::FetchFailed { partition, error } if error.is_denial() => {
+                Some((partition.topic, false))
+            }
+            ConsumerEvent::NoOffset { partition, .. } => Some((partition.topic, true)),
+            _ => None,
+        }));
+    }
+    found
+}
+
 /// The first record at or after each offset. A partition that cannot be read is left out.
 pub(crate) async fn next_records<P: Platform>(
     cluster: &Cluster<P>,
     settings: &Properties,
     mut open: BTreeMap<TopicPartition, Offset>,
 ) -> BTreeMap<TopicPartition, Next> {
-    let (mut settings, mut found) = (settings.clone(), BTreeMap::new());
-    settings.extend(
-        [("fetch.max.wait.ms", "10"), ("max.partition.fetch.bytes", "65536")]
-            .map(|(name, value)| (name.into(), value.into())),
-    );
-    let (consumer, clock) = (cluster.consumer("mirror-status", &settings), cluster.clock());
+    let (consumer, clock, mut found) = (consumer(cluster, settings), cluster.clock(), BTreeMap::new());
     let ends = clock
         .timeout(PATIENCE, consumer.end_offsets(open.keys().cloned().collect()))
         .await

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_connect::Error;
 use tribunal_engine::client::NewTopic;
-use tribunal_engine::driver::{Clock as _, Network as _, Platform};
+use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicName;
 use tribunal_engine::message::{MetadataTopic, MorePartitions};
@@ -38,6 +38,7 @@ impl<P: Platform> Shared<P> {
         for (name, why) in config.topics.names().filter_map(|name| Some((name, config.exclusion_of(name)?))) {
             tracing::warn!("{config}: `topics` names {name}, which is not mirrored: {why}");
         }
+        self.load_inventory().await;
         loop {
             let retry = (!self.refresh_topics().await?).then_some(RETRY);
             let next = config
@@ -46,6 +47,12 @@ impl<P: Platform> Shared<P> {
                 .chain(retry)
                 .min()
                 .map(|interval| self.now().after(interval));
+            // MirrorMaker finds a new partition only with the next refresh.
+            let follows_growth =
+                retry.is_none() && config.refresh_topics.is_some() && !config.predicts_mirrormaker;
+            let has_changed = |known: &Mirrored, found: &MetadataTopic| {
+                known.ids.source != found.id || follows_growth && found.partitions.len() > known.partitions
+            };
             let left = || next.map_or(ID_CHECK, |next| next.since(self.now()).min(ID_CHECK));
             while !left().is_zero() {
                 let is_asked = self.source.clock().timeout(left(), self.check_ids.notified()).await.is_ok();
@@ -53,7 +60,7 @@ impl<P: Platform> Shared<P> {
                 let found = self.source.describe(Some(known.keys().cloned().collect())).await;
                 if found
                     .iter()
-                    .any(|(name, found)| known.get(name).is_some_and(|known| known.ids.source != found.id))
+                    .any(|(name, found)| known.get(name).is_some_and(|known| has_changed(known, found)))
                 {
                     break;
                 }
@@ -63,7 +70,7 @@ impl<P: Platform> Shared<P> {
                 if self
                     .target
                     .clock()
-                    .timeout(ID_CHECK, self.has_lost_a_copy(&known, &found))
+                    .timeout(ID_CHECK, self.has_a_changed_copy(&known, &found))
                     .await
                     .unwrap_or(false)
                 {
@@ -73,29 +80,26 @@ impl<P: Platform> Shared<P> {
         }
     }
 
-    /// Whether the remote topic of one that the source still has was deleted.
-    async fn has_lost_a_copy(&self, known: &BTreeMap<TopicName, Mirrored>, found: &Topics) -> bool {
+    /// Whether the remote topic of one that the source still has was deleted, or was given more partitions.
+    async fn has_a_changed_copy(&self, known: &BTreeMap<TopicName, Mirrored>, found: &Topics) -> bool {
         let remotes: BTreeMap<_, _> = found
             .keys()
-            .filter_map(|name| Some((self.config.remote(name), known.get(name)?.ids.remote)))
+            .filter(|name| known.contains_key(*name))
+            .map(|name| (self.config.remote(name), name))
             .collect();
         let there = self.target.describe(Some(remotes.keys().cloned().collect())).await;
-        remotes.iter().any(|(remote, id)| there.get(remote).is_none_or(|there| there.id != *id))
+        remotes.into_iter().any(|(remote, name)| {
+            there.get(&remote).is_none_or(|there| {
+                there.id != known[name].ids.remote
+                    || self.inventory.borrow().has_outgrown(name, &found[name], there)
+            })
+        })
     }
 
     /// Returns whether all topics are ready.
     async fn refresh_topics(&self) -> Result<bool, Error> {
         let (config, mut found) = (&self.config, self.source.topics().await);
         found.retain(|name, _| config.mirrors(name));
-        let named = config.topics.names().map(TopicName::new);
-        // A simulated cluster has no ACLs.
-        let missing =
-            named.filter(|name| P::Network::ENCRYPTS && config.mirrors(name) && !found.contains_key(name));
-        for name in self.source.hidden(missing).await {
-            tracing::error!(
-                "{config}: cannot mirror {name}: TOPIC_AUTHORIZATION_FAILED. Allow Read on that topic"
-            );
-        }
         if let Some(problem) = found.keys().find_map(|name| config.loop_of(name)) {
             return Err(Error::Fatal(problem));
         }
@@ -103,6 +107,7 @@ impl<P: Platform> Shared<P> {
             tracing::warn!("{config}: no topic of {} matches `topics` yet", config.source);
         }
         let existing = self.target.topics().await;
+        self.take_inventory(&found, &existing).await?;
         // One that is missing now stays: the metadata may be stale, and a recreation must be noticed.
         let mut topics = self.topics.borrow().clone();
         let mirrored = |topic: &MetadataTopic, remote: &MetadataTopic| Mirrored {
@@ -116,6 +121,8 @@ impl<P: Platform> Shared<P> {
         let (names, mut are_ready) = (Vec::from_iter(found.keys().cloned()), true);
         for some in names.chunks(TOPICS_MAX) {
             let remotes = self.prepare(some, &found, &existing).await?;
+            let prepared = some.iter().map(|name| (name.clone(), found[name].clone())).collect();
+            self.take_inventory(&prepared, &remotes).await?;
             for name in some {
                 let remote = remotes.get(&config.remote(name));
                 are_ready &= remote.is_some_and(|remote| count(remote) >= count(&found[name]));

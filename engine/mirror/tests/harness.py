@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import socket
 import subprocess
 import tempfile
 import time
@@ -11,7 +12,7 @@ from contextlib import closing
 from pathlib import Path
 
 from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
-from kafka.admin import ConfigResource, NewTopic
+from kafka.admin import ConfigResource, NewPartitions, NewTopic
 from kafka.structs import OffsetAndMetadata
 
 TRIBUNAL, WEST = os.environ["TRIBUNAL"], os.environ["BOOTSTRAP"]
@@ -25,6 +26,11 @@ FAST = {
 }
 
 
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        return server.getsockname()[1]
+
+
 def admin(cluster):
     return closing(KafkaAdminClient(bootstrap_servers=cluster))
 
@@ -32,6 +38,11 @@ def admin(cluster):
 def create(cluster, topic, partitions=1, **settings):
     with admin(cluster) as client:
         client.create_topics([NewTopic(topic, partitions, 3, topic_configs=settings)])
+
+
+def grow(cluster, topic, partitions):
+    with admin(cluster) as client:
+        client.create_partitions({topic: NewPartitions(partitions)})
 
 
 def topics(cluster):
@@ -114,14 +125,19 @@ def transaction(cluster, topic, numbers, commits=True):
         producer.commit_transaction() if commits else producer.abort_transaction()
 
 
-def truncate(cluster, topic, before):
+def truncate(cluster, topic, before, partition=0):
     with admin(cluster) as client:
-        client.delete_records({TopicPartition(topic, 0): before})
+        client.delete_records({TopicPartition(topic, partition): before})
 
 
 def delete(cluster, topic):
     with admin(cluster) as client:
         client.delete_topics([topic])
+
+
+def positions(cluster, source, topic):
+    records = read(cluster, f"mm2-offsets.{source}.internal")
+    return [json.loads(record.value)["offset"] for record in records if b"MirrorSourceConnector" in record.key and topic.encode() in record.key]
 
 
 class Flow(unittest.TestCase):
@@ -145,13 +161,27 @@ class Flow(unittest.TestCase):
         self.addCleanup(process.kill)
         return process
 
-    def start(self, back=False, log=None, **settings):
+    def configure(self, back=False, **settings):
         clusters = {"clusters": f"{self.alias}, west", f"{self.alias}.bootstrap.servers": self.east, "west.bootstrap.servers": WEST}
         flows = {f"{self.alias}->west.enabled": "true", f"west->{self.alias}.enabled": str(back).lower()}
         chosen = {"topics": f".*{self.topic}", "groups": f"{self.group}.*", "heartbeats.replication.enabled": "false"}
         (self.folder / "mm2.properties").write_text("".join(f"{name} = {value}\n" for name, value in (clusters | flows | chosen | FAST | settings).items()))
+
+    def start(self, back=False, log=None, **settings):
+        self.configure(back, **settings)
         with (log or self.log).open("w") as file:
             return self.spawn(["mirror", "mm2.properties"], stdout=file, stderr=file)
+
+    def mirrored(self, count, **settings):
+        create(self.east, self.topic)
+        write(self.east, self.topic, range(count))
+        mirror = self.start(**settings)
+        self.await_copies(count)
+        return mirror
+
+    def stored(self):
+        """The offsets that MirrorMaker would read."""
+        return positions(WEST, self.alias, self.topic)
 
     def stop(self, mirror):
         mirror.terminate()
@@ -160,10 +190,14 @@ class Flow(unittest.TestCase):
     def status(self, *options):
         return subprocess.run([TRIBUNAL, "mirror", "mm2.properties", "--status", *options], cwd=self.folder, capture_output=True, text=True, timeout=60, check=False)
 
+    def figures(self, *names):
+        """These fields of each partition in --status."""
+        [flow] = json.loads(self.status("--json").stdout)["flows"]
+        return [one[name] for one in flow["partitions"] for name in names]
+
     def verdict(self):
         """The text of --status, and the lag of each partition."""
-        [flow] = json.loads(self.status("--json").stdout)["flows"]
-        return " ".join(self.status().stdout.split()), [one["lag"] for one in flow["partitions"]]
+        return " ".join(self.status().stdout.split()), self.figures("lag")
 
     def wait_for(self, what, condition):
         deadline = time.monotonic() + 60

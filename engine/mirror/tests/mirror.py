@@ -13,6 +13,8 @@ import time
 import unittest
 from contextlib import closing
 
+from acls import Acls
+from changes import Changes
 from defaults import set_defaults
 from harness import (
     WEST,
@@ -23,9 +25,11 @@ from harness import (
     committed,
     create,
     delete,
+    grow,
     load,
     member,
     numbers,
+    positions,
     read,
     settings_of,
     topics,
@@ -36,6 +40,8 @@ from harness import (
 )
 from kafka import KafkaProducer, TopicPartition
 from kafka.admin import ConfigResource, NewPartitions, NewTopic
+
+__all__ = ["Acls", "Changes"]
 
 
 class Mirror(Flow):
@@ -196,18 +202,6 @@ class Mirror(Flow):
 
 
 class Positions(Flow):
-    def mirrored(self, count, **settings):
-        create(self.east, self.topic)
-        write(self.east, self.topic, range(count))
-        mirror = self.start(**settings)
-        self.await_copies(count)
-        return mirror
-
-    def stored(self):
-        """The offsets that MirrorMaker would read."""
-        records = read(WEST, f"mm2-offsets.{self.alias}.internal")
-        return [json.loads(record.value)["offset"] for record in records if self.topic.encode() in record.key]
-
     def store(self, position):
         """Stores an offset as MirrorMaker does."""
         key = json.dumps(["MirrorSourceConnector", {"cluster": self.alias, "partition": 0, "topic": self.topic}], separators=",:")
@@ -262,6 +256,18 @@ class Positions(Flow):
         self.start()
         self.await_copies(41)
         self.assertEqual(numbers(read(WEST, self.remote)), list(range(60, 101)))
+
+    def test_a_loss_is_noticed_in_a_partition_that_was_added_while_it_was_stopped(self):
+        self.stop(self.mirrored(10))
+        grow(self.east, self.topic, 2)
+        write(self.east, self.topic, range(101, 301, 2), 2)
+        truncate(self.east, self.topic, 60, 1)
+        self.assertEqual(self.figures("mirrored", "lag", "missed"), [10, 0, 0, 0, 100, 60])
+        self.fails(self.start(), f"60 offsets of {self.topic}/1 (0 to 59) were deleted before they were mirrored")
+        mirror = self.start(**{"on.source.loss": "continue"})
+        self.await_copies(50)
+        self.stop(mirror)
+        self.assertIn(f"would lose 0 records. The mirror has missed 60 offsets of {self.topic}/1 for good.", self.verdict()[0])
 
     def test_a_deleted_remote_topic_is_copied_again_and_its_checkpoints_are_reset(self):
         mirror = self.mirrored(1000)
@@ -405,7 +411,7 @@ class Restores(Flow):
         truncate(WEST, self.topic, 50)
         self.restart(lambda: shutil.rmtree(self.folder / "data"))
         self.wait_for("a new copy", lambda: is_complete(set(range(50, 110))))
-        self.wait_for("a stored position", lambda: any(self.topic.encode() in record.key for record in read(self.east, "mm2-offsets.west.internal")))
+        self.wait_for("a stored position", lambda: positions(self.east, "west", self.topic))
 
 
 class Topics(Flow):

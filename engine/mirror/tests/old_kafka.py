@@ -10,7 +10,18 @@ from contextlib import closing
 from pathlib import Path
 
 import confluent_kafka
-from harness import WEST, Flow, admin, alter, numbers, read, settings_of, topics, write
+from harness import (
+    WEST,
+    Flow,
+    admin,
+    alter,
+    free_port,
+    numbers,
+    read,
+    settings_of,
+    topics,
+    write,
+)
 from kafka import KafkaProducer
 from kafka.admin import (
     ACL,
@@ -23,11 +34,6 @@ from kafka.admin import (
     ResourcePatternFilter,
     ResourceType,
 )
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
 
 
 class OldKafka(Flow):

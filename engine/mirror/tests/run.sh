@@ -17,7 +17,7 @@ if [ ! -e "$client/installed" ]; then
     touch "$client/installed"
 fi
 
-export TRIBUNAL=$tribunal PYTHONDONTWRITEBYTECODE=1
+export TRIBUNAL=$tribunal PYTHONDONTWRITEBYTECODE=1 SERVER=tribunal
 tests=engine/mirror/tests script=mirror.py
 case ${1:-} in
     --mirrormaker)
@@ -34,8 +34,9 @@ esac
 printf '%s\n' group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=1 auto.create.topics.enable=false >"$work/cluster.properties"
 if [ "${1:-}" = --kafka ]; then
     shift
+    SERVER=kafka
     serve_kafka "$work/cluster.properties" 3
 else
     serve_tribunal "$tribunal" "$work/cluster.properties" 3
 fi
-JARS=$jars BOOTSTRAP=$bootstrap PROPERTIES=$work/cluster.properties timeout 900 "$client/bin/python" "$tests/$script" "$@"
+JARS=$jars BOOTSTRAP=$bootstrap PROPERTIES=$work/cluster.properties timeout 1200 "$client/bin/python" "$tests/$script" "$@"

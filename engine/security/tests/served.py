@@ -157,7 +157,7 @@ class Secure(Served):
         self.serve("--brokers=1")
         wait(self.admin.create_topics([NewTopic("orders", 1, 1)]))
         wait(self.admin.create_acls([acl("orders", "app", AclOperation.ALL, AclPermissionType.DENY)]))
-        flow = {"clusters": "east,west", "east->west.enabled": "true", "east->west.topics": "orders", "west.bootstrap.servers": os.environ["BOOTSTRAP"]}
+        flow = {"clusters": "east,west", "east->west.enabled": "true", "east->west.topics": "ord.*", "west.bootstrap.servers": os.environ["BOOTSTRAP"]}
         (self.folder / "mirror").write_text(properties({**flow, **{f"east.{name}": value for name, value in self.app.items()}}))
         status = subprocess.run([os.environ["TRIBUNAL"], "mirror", self.folder / "mirror", "--status"], capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(status.returncode, 1, status)

@@ -1,10 +1,11 @@
-//! An admin client: create topics, describe topics and the cluster, list offsets; in `changes`, `groups`, `questions` and
+//! An admin client: create topics, describe topics and the cluster, list offsets; in `changes`, `groups`, `hidden`, `questions` and
 //! `survey` all the rest.
 //!
 //! Each call is tried for a minute (`default.api.timeout.ms`) with a metadata refresh between two attempts.
 
 mod changes;
 mod groups;
+mod hidden;
 mod questions;
 mod survey;
 #[cfg(test)]
@@ -13,6 +14,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+pub use hidden::BlindSpot;
 pub use survey::{GroupDescription, MemberDescription};
 
 use super::Bootstrap;

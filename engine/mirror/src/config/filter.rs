@@ -8,6 +8,8 @@ use tribunal_pattern::Pattern;
 
 #[derive(PartialEq, Debug, Default)]
 struct List {
+    /// The list as it was given.
+    text: String,
     /// The patterns that have only the characters of a topic's name. There may be thousands, so they are not compiled.
     names: BTreeSet<String>,
     /// Those of them with a `.`, which matches any character.
@@ -17,7 +19,7 @@ struct List {
 
 impl List {
     fn new(settings: &mut Settings, name: &str, text: &str) -> List {
-        let mut list = List::default();
+        let mut list = List { text: text.to_owned(), ..List::default() };
         for pattern in text.split(',').map(str::trim).filter(|pattern| !pattern.is_empty()) {
             if pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte)) {
                 list.names.insert(pattern.to_owned());
@@ -85,6 +87,22 @@ pub struct Filter {
 }
 
 impl Filter {
+    /// The filter whose [`Filter::lists`] these are.
+    pub(crate) fn new(lists: [&str; 2]) -> Filter {
+        let mut settings = ["list", "list.exclude"].into_iter().zip(lists).collect();
+        Lists::default().filter(&mut settings, "list", true, "")
+    }
+
+    /// The texts of both lists.
+    pub(crate) fn lists(&self) -> [&str; 2] {
+        [self.included.as_ref().map_or(".*", |list| &list.text), &self.excluded.text]
+    }
+
+    /// Whether its first list has more than [`Filter::names`].
+    pub(crate) fn has_patterns(&self) -> bool {
+        self.included.as_ref().is_none_or(|list| !list.others.is_empty())
+    }
+
     /// Whether it chooses a name.
     #[must_use]
     pub fn accepts(&self, name: &str) -> bool {

@@ -10,6 +10,7 @@ use tribunal_connect::{Data, Error, Positions, Source, SourceEvent, SourcePartit
 use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent, Position, RecordMetadata};
 use tribunal_engine::driver::{Clock as _, Platform, watch};
 use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_engine::variant::MirrorBug;
 
@@ -32,10 +33,12 @@ struct Reading {
     last: Option<Mark>,
     /// Without a position, it begins at the end of the log.
     starts_at_end: bool,
+    /// Without a position, the first offset that was to be copied and never was. `None` if the log may begin anywhere.
+    owed_from: Option<Offset>,
+    /// How many offsets were never mirrored.
+    missed: u64,
     /// The last position that the worker has been given; `None` if a restart would not begin where this copy has.
     reported: Option<Position>,
-    /// When the log may say again that it cannot be read.
-    next_reminder: Instant,
 }
 
 impl Reading {
@@ -48,7 +51,7 @@ impl Reading {
 
     fn stored(&self, position: Position) -> Stored {
         let mut stored = Stored::new(position, self.ids);
-        (stored.last, stored.remote_end) = (self.last, self.tail.end());
+        (stored.last, stored.remote_end, stored.missed) = (self.last, self.tail.end(), self.missed);
         stored
     }
 }
@@ -61,6 +64,8 @@ pub(crate) struct MirrorSource<P: Platform> {
     stored: Positions,
     /// What the consumer has told, and is not handled yet.
     events: Vec<ConsumerEvent>,
+    /// When the log may say again that a partition cannot be read.
+    reminders: BTreeMap<TopicPartition, Instant>,
     /// When to look for positions that have moved without a record.
     next_sweep: Instant,
     /// A partition has got its first position.
@@ -82,6 +87,7 @@ impl<P: Platform> MirrorSource<P> {
             reading: BTreeMap::new(),
             stored: Positions::new(),
             events: Vec::new(),
+            reminders: BTreeMap::new(),
             next_sweep: shared.now(),
             has_begun: false,
         }

@@ -1,6 +1,7 @@
 //! Decides where each partition is read from, and notices what either cluster has lost.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::rc::Rc;
 
 use tribunal_connect::Error;
@@ -10,19 +11,15 @@ use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::message::OffsetSpec;
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Duration;
 use tribunal_engine::variant::MirrorBug;
 
 use super::{MirrorSource, Reading};
-use crate::ask::{POLL, partitions_of};
+use crate::ask::{POLL, REMINDER, partitions_of};
 use crate::position::{Stored, stored_as};
 use crate::probe::{Next, next_records};
 use crate::replay::Replay;
 use crate::tail::Tail;
 use crate::topics::Mirrored;
-
-/// How often the log repeats that a partition cannot be read.
-const REMINDER: Duration = Duration::from_secs(60);
 
 impl<P: Platform> MirrorSource<P> {
     /// Begins to read new partitions, those of a topic that was recreated in either cluster, and those whose copy has lost its end.
@@ -35,10 +32,14 @@ impl<P: Platform> MirrorSource<P> {
                 .is_none_or(|reading| reading.ids != topics[&partition.topic].ids || reading.tail.is_lost())
         };
         let new: Vec<TopicPartition> = all.filter(is_new).collect();
-        let ends = self.consumer.end_offsets(new.clone()).await.into_iter();
-        // Without an end it is tried again with the next poll, while the others are read.
-        let mut ends: BTreeMap<_, _> =
-            ends.filter_map(|(partition, end)| Some((partition, end.ok()?))).collect();
+        let mut ends = BTreeMap::new();
+        for (partition, end) in self.consumer.end_offsets(new.clone()).await {
+            match end.into_result() {
+                Ok(end) => _ = ends.insert(partition, end),
+                // It is tried again with the next poll, while the others are read.
+                Err(error) => self.remind(&partition, error),
+            }
+        }
         let mut stored: BTreeMap<_, _> =
             ends.keys().filter_map(|partition| Some((partition.clone(), self.last(partition)?))).collect();
         let (lost, undecided) = self.lost_copies(&stored, &topics).await;
@@ -64,8 +65,11 @@ impl<P: Platform> MirrorSource<P> {
         }
         if !lost.is_empty() {
             shared.begin_new_copy(&lost).await?;
-            lost.iter().for_each(|partition| _ = stored.remove(partition));
         }
+        let reached: BTreeMap<_, _> = lost
+            .iter()
+            .filter_map(|partition| Some((partition, stored.remove(partition)?.position.offset)))
+            .collect();
         self.reading
             .retain(|partition, _| (partition.partition.0 as usize) < topics[&partition.topic].partitions);
         for (partition, end) in &ends {
@@ -73,12 +77,18 @@ impl<P: Platform> MirrorSource<P> {
             let stored = stored.get(partition);
             stored.inspect(|stored| replay.reached(stored.position.offset));
             shared.replays.borrow_mut().insert(partition.clone(), Rc::clone(&replay));
+            // What the source has deleted after an earlier copy had got it was mirrored in time.
+            let owed_from =
+                reached.get(partition).copied().or_else(|| shared.inventory.borrow().owed_from(partition));
             let reading = Reading {
                 stored_as: stored_as(&shared.config.source, partition),
                 remote: shared.config.remote(&partition.topic),
                 reported: stored.filter(|stored| !stored.is_foreign()).map(|stored| stored.position),
-                starts_at_end: shared.config.starts_at_end && !restarted.contains(partition),
-                next_reminder: shared.now(),
+                starts_at_end: shared.config.starts_at_end
+                    && !restarted.contains(partition)
+                    && owed_from.is_none(),
+                owed_from,
+                missed: stored.map_or(0, |stored| stored.missed),
                 tail: Rc::new(Tail::new(stored.map_or(Offset::ZERO, |stored| stored.remote_end))),
                 last: stored.and_then(|stored| stored.last),
                 ids,
@@ -152,19 +162,9 @@ impl<P: Platform> MirrorSource<P> {
 
     /// The source no longer has what the mirror was to copy.
     fn loss(&self, partition: &TopicPartition, what: &str, remedy: &str) -> Result<(), Error> {
-        let config = &self.shared.config;
         self.shared.observer.source_lost(partition, what);
-        if config.fails_on_loss {
-            return Err(Error::Fatal(format!(
-                "in {}, {what}. To {remedy}, set on.source.loss=continue for one start",
-                config.source
-            )));
-        }
-        tracing::error!(
-            "{config}: in {}, {what}; continuing, because on.source.loss=continue",
-            config.source
-        );
-        Ok(())
+        self.shared
+            .fail_or_continue(&format!("in {}, {what}", self.shared.config.source), &format!("To {remedy}"))
     }
 
     /// Gives a position to each partition that has none.
@@ -204,13 +204,15 @@ impl<P: Platform> MirrorSource<P> {
             let Some(reading) = self.reading.get(&partition).filter(|reading| is_current(reading)) else {
                 continue;
             };
-            let Some(start) = if lost.is_none() && reading.starts_at_end { &ends } else { &starts }
-                .get(&partition)
-                .copied()
-            else {
+            let from = if lost.is_none() && reading.starts_at_end { &ends } else { &starts };
+            let Some((&first, &start)) = starts.get(&partition).zip(from.get(&partition)) else {
                 self.events.push(ConsumerEvent::NoOffset { partition, lost });
                 continue;
             };
+            let lost = lost.or(reading.owed_from.filter(|owed| *owed < start));
+            // MirrorMaker's positions have no such count.
+            let missed = start.since(lost.unwrap_or(first)).try_into().ok();
+            let missed = missed.filter(|_| !shared.config.predicts_mirrormaker).unwrap_or(0);
             match lost {
                 Some(_) if shared.bug == MirrorBug::ResetToEarliest => {}
                 Some(lost) if lost < start => {
@@ -227,19 +229,19 @@ impl<P: Platform> MirrorSource<P> {
                 None => {}
             }
             self.consumer.seek(&partition, start);
-            self.reading
-                .entry(partition)
-                .and_modify(|reading| (reading.reported, reading.last) = (None, None));
+            self.reading.entry(partition).and_modify(|reading| {
+                (reading.reported, reading.last, reading.owed_from) = (None, None, None);
+                reading.missed = reading.missed.saturating_add(missed);
+            });
             self.next_sweep = shared.now();
         }
         Ok(())
     }
 
-    fn remind(&mut self, partition: &TopicPartition, error: ErrorCode) {
+    fn remind(&mut self, partition: &TopicPartition, error: impl Display) {
         let (config, now) = (&self.shared.config, self.shared.now());
-        if let Some(reading) = self.reading.get_mut(partition).filter(|reading| reading.next_reminder <= now)
-        {
-            reading.next_reminder = now.after(REMINDER);
+        if self.reminders.get(partition).is_none_or(|next| *next <= now) {
+            self.reminders.insert(partition.clone(), now.after(REMINDER));
             tracing::error!(
                 "{config}: cannot read {partition} in {}: {error}. It is not mirrored until that is fixed",
                 config.source

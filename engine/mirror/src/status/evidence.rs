@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use futures_util::future::join;
-use tribunal_connect::Value;
+use futures_util::future::join3;
 use tribunal_engine::client::ConsumedRecord;
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
-use tribunal_engine::message::OffsetSpec;
+use tribunal_engine::message::{MetadataTopic, OffsetSpec};
 use tribunal_engine::offset::Offset;
 
-use super::{PATIENCE, READING};
+use super::{Doubt, PATIENCE, READING};
 use crate::ask::{Cluster, Topics, decoded, partitions_of};
-use crate::position::{Stored, partition_of};
-use crate::probe::Mark;
+use crate::inventory::Inventory;
+use crate::probe::{Mark, may_read};
+use crate::sight::Sight;
 use crate::{FlowConfig, OffsetSync};
 
 /// The offsets of records at the source, and those of their copies. Both ascend.
@@ -26,12 +26,16 @@ pub(super) struct Evidence {
     pub(super) source: Option<Range<Offset>>,
     /// The same of the copy. One that does not exist is empty.
     pub(super) remote: Option<Range<Offset>>,
-    /// Whether the offset syncs and the stored position could be read.
-    pub(super) is_read: bool,
+    /// Why the rest tells nothing, such as a missing right.
+    pub(super) obstacle: Option<Doubt>,
     pub(super) syncs: Syncs,
     /// Where the mirror would continue after a restart.
     pub(super) position: Option<Offset>,
-    /// The last record before it.
+    /// Where the copy must begin, unless the partition is older than the flow.
+    pub(super) owed_from: Option<Offset>,
+    /// How many offsets before the position were never mirrored.
+    pub(super) missed: u64,
+    /// The last record before the position.
     pub(super) last: Option<Mark>,
     /// Whether that is a position in the present topic of the source, if it says.
     pub(super) is_same_source: Option<bool>,
@@ -46,45 +50,83 @@ pub(super) async fn gather<P: Platform>(
     config: &FlowConfig,
     source: Side<'_, P>,
     target: Side<'_, P>,
-) -> BTreeMap<TopicPartition, Evidence> {
+) -> (BTreeMap<TopicPartition, Evidence>, Sight) {
     let is_mirrored = |name: &TopicName| config.mirrors(name) && !config.policy.is_heartbeats(name.as_str());
-    let mirrored = source.1.iter().filter(|(name, _)| is_mirrored(name));
+    let mut mirrored = source.1.clone();
+    mirrored.retain(|name, _| is_mirrored(name));
     let partitions: Vec<_> =
-        mirrored.flat_map(|(name, topic)| partitions_of(name, topic.partitions.len())).collect();
+        mirrored.iter().flat_map(|(name, topic)| partitions_of(name, topic.partitions.len())).collect();
     let remotes: Vec<_> =
         partitions.iter().map(|one| config.policy.remote_partition(&config.source, one)).collect();
-    let own =
-        join(syncs(config, if config.syncs_at_target { target } else { source }), positions(config, target));
+    let absent = mirrored.keys().map(|name| config.remote(name)).filter(|name| !target.1.contains_key(name));
+    let own = join3(
+        syncs(config, if config.syncs_at_target { target } else { source }),
+        inventory(config, target),
+        target.0.denied(absent),
+    );
     let own = target.0.clock().timeout(READING, own).await.ok();
-    let (is_read, (mut syncs, mut positions)) = (own.is_some(), own.unwrap_or_default());
+    let (is_read, (mut syncs, mut inventory, hidden_copies)) = (own.is_some(), own.unwrap_or_default());
     let (mut there, mut here) = (logs(target, &remotes).await, logs(source, &partitions).await);
+    let mut before: BTreeSet<TopicPartition> =
+        inventory.positions.keys().chain(syncs.keys()).cloned().collect();
+    let (sight, readable, readable_copies) = join3(
+        Sight::of(config, source.0, before.iter().map(|one| one.topic.clone())),
+        may_read(source.0, &config.consumer, one_end_of_each(here.iter())),
+        may_read(
+            target.0,
+            &config.consumer,
+            one_end_of_each(there.iter().filter(|(_, log)| !log.is_empty())),
+        ),
+    )
+    .await;
+    let obstacle = |(name, topic): (&TopicName, &MetadataTopic)| {
+        let remote = config.remote(name);
+        let is_outgrown = target.1.get(&remote).is_some_and(|copy| inventory.has_outgrown(name, topic, copy));
+        let doubt = match readable.get(name) {
+            Some(false) => Doubt::SourceDenied,
+            _ if hidden_copies.contains(&remote) || readable_copies.get(&remote) == Some(&false) => {
+                Doubt::CopyDenied
+            }
+            Some(true) if is_read => is_outgrown.then_some(Doubt::CopyOutgrown)?,
+            _ => Doubt::Unreadable,
+        };
+        Some((name.clone(), doubt))
+    };
+    let obstacles: BTreeMap<TopicName, Doubt> = mirrored.iter().filter_map(obstacle).collect();
+    inventory.note(config, &mirrored, target.1);
     let evidence = |(partition, remote): (TopicPartition, TopicPartition)| {
-        let (stored, copy) = (positions.remove(&partition), target.1.get(&remote.topic));
+        let (stored, copy) = (inventory.positions.get(&partition), target.1.get(&remote.topic));
         let exists = copy.is_some_and(|topic| (remote.partition.0 as usize) < topic.partitions.len());
         let evidence = Evidence {
             source: here.remove(&partition),
             remote: if exists { there.remove(&remote) } else { Some(Offset::ZERO..Offset::ZERO) },
-            is_read,
+            obstacle: obstacles.get(&partition.topic).copied(),
             syncs: syncs.remove(&partition).unwrap_or_default(),
-            position: stored.as_ref().map(|stored| stored.position.offset),
-            last: stored.as_ref().and_then(|stored| stored.last),
-            is_same_source: stored.as_ref().and_then(|stored| stored.is_of(source.1[&partition.topic].id)),
+            position: stored.map(|stored| stored.position.offset),
+            owed_from: inventory.owed_from(&partition),
+            missed: stored.map_or(0, |stored| stored.missed),
+            last: stored.and_then(|stored| stored.last),
+            is_same_source: stored.and_then(|stored| stored.is_of(mirrored[&partition.topic].id)),
             is_same_remote: stored.and_then(|stored| stored.was_copied_to(copy?.id)),
         };
         (partition, evidence)
     };
     let mut all: BTreeMap<_, _> = partitions.into_iter().zip(remotes).map(evidence).collect();
-    // What was mirrored before, or is named in the settings, may be missing only because of an ACL.
-    let named = config.topics.names().map(|name| TopicPartition::new(name, 0));
-    let mut missing: BTreeSet<TopicPartition> =
-        positions.into_keys().chain(syncs.into_keys()).chain(named).collect();
-    missing.retain(|one| is_mirrored(&one.topic) && !source.1.contains_key(&one.topic));
-    let names: BTreeSet<TopicName> = missing.iter().map(|one| one.topic.clone()).collect();
-    if let Ok(hidden) = source.0.clock().timeout(PATIENCE, source.0.hidden(names.into_iter())).await {
-        missing.retain(|one| hidden.contains(&one.topic));
-    }
-    all.extend(missing.into_iter().map(|partition| (partition, Evidence::default())));
-    all
+    // Of a hidden topic, only the first partition and those that were mirrored before are known.
+    before.extend(sight.hidden.iter().map(|name| TopicPartition::new(name.as_str(), 0)));
+    before.retain(|one| sight.hidden.contains(&one.topic) && is_mirrored(&one.topic));
+    let denied = || Evidence { obstacle: Some(Doubt::SourceDenied), ..Evidence::default() };
+    all.extend(before.into_iter().map(|partition| (partition, denied())));
+    (all, sight)
+}
+
+/// The end of one of these logs for each topic.
+fn one_end_of_each<'l>(
+    logs: impl Iterator<Item = (&'l TopicPartition, &'l Range<Offset>)>,
+) -> BTreeMap<TopicPartition, Offset> {
+    let by_topic: BTreeMap<_, _> =
+        logs.map(|(partition, log)| (&partition.topic, (partition, log.end))).collect();
+    by_topic.into_values().map(|(partition, end)| (partition.clone(), end)).collect()
 }
 
 /// The start and the end of each partition that has a leader.
@@ -106,17 +148,10 @@ async fn logs<P: Platform>(
         .collect()
 }
 
-async fn read_all<P: Platform>(
+async fn syncs<P: Platform>(
+    config: &FlowConfig,
     (cluster, topics): Side<'_, P>,
-    topic: &TopicName,
-    take: impl FnMut(&ConsumedRecord),
-) {
-    cluster
-        .read(partitions_of(topic, topics.get(topic).map_or(0, |found| found.partitions.len())), take)
-        .await;
-}
-
-async fn syncs<P: Platform>(config: &FlowConfig, cluster: Side<'_, P>) -> BTreeMap<TopicPartition, Syncs> {
+) -> BTreeMap<TopicPartition, Syncs> {
     let mut all = BTreeMap::<TopicPartition, Syncs>::new();
     let take = |record: &ConsumedRecord| {
         let Some(sync) = decoded(record, OffsetSync::decode) else { return };
@@ -127,26 +162,16 @@ async fn syncs<P: Platform>(config: &FlowConfig, cluster: Side<'_, P>) -> BTreeM
             (sync != OffsetSync::reset(sync.partition.clone())).then_some((sync.upstream, sync.downstream)),
         );
     };
-    read_all(cluster, &config.syncs_topic(), take).await;
+    if config.emits_syncs || topics.contains_key(&config.syncs_topic()) {
+        cluster.read_topic(&config.syncs_topic(), topics, take).await;
+    }
     all
 }
 
-async fn positions<P: Platform>(
-    config: &FlowConfig,
-    target: Side<'_, P>,
-) -> BTreeMap<TopicPartition, Stored> {
-    let mut all = BTreeMap::new();
-    let take = |record: &ConsumedRecord| {
-        let Some(partition) = record.key.as_ref().and_then(|key| partition_of(&config.source, key)) else {
-            return;
-        };
-        match record.value.as_ref().and_then(|value| Stored::decode(&Value::from_json(value)?)) {
-            Some(stored) => all.insert(partition, stored),
-            None => all.remove(&partition),
-        };
-    };
+async fn inventory<P: Platform>(config: &FlowConfig, (target, topics): Side<'_, P>) -> Inventory {
+    let mut all = Inventory::default();
     if let Some(topic) = config.new_offsets_topic() {
-        read_all(target, &TopicName::new(&topic.name), take).await;
+        target.read_topic(&TopicName::new(&topic.name), topics, |record| all.take(config, record)).await;
     }
     all
 }

@@ -1,7 +1,8 @@
 //! What a failover would mean for each group.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_engine::client::Outcome;
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
@@ -11,6 +12,7 @@ use super::{PATIENCE, PartitionStatus, READING};
 use crate::FlowConfig;
 use crate::ask::{Cluster, Topics};
 use crate::checkpoints::{self, Checkpoints};
+use crate::sight::Sight;
 
 /// What a failover would mean for a group in one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,24 +33,49 @@ pub struct GroupStatus {
     pub skips: Option<u64>,
 }
 
+/// The groups that could be read, and sentences about the first that could not.
+type Found = (Vec<GroupStatus>, Option<String>);
+
+/// Why the offsets of a group are not known.
+enum Failure {
+    /// With sentences that say what to do.
+    Denied(String),
+    /// The next group would fail too.
+    NoResponse,
+}
+
+fn unread() -> Found {
+    (Vec::new(), Some("The offsets of the groups cannot be read.".to_owned()))
+}
+
 async fn stored<P: Platform>(
     config: &FlowConfig,
     target: &Cluster<P>,
     topics: &Topics,
 ) -> Option<Checkpoints> {
-    match topics.contains_key(&config.checkpoints_topic()) {
-        true => target.clock().timeout(READING, checkpoints::stored(config, target)).await.ok(),
-        false => Some(Checkpoints::new()),
+    let (topic, mut all) = (config.checkpoints_topic(), Checkpoints::new());
+    if config.checkpoints.is_some() || topics.contains_key(&topic) {
+        let reading = target.read_topic(&topic, topics, |record| checkpoints::take(&mut all, record));
+        target.clock().timeout(READING, reading).await.ok()?;
     }
+    Some(all)
 }
 
 async fn committed<P: Platform>(
     cluster: &Cluster<P>,
     group: &str,
-) -> Option<BTreeMap<TopicPartition, Offset>> {
-    let offsets =
-        cluster.clock().timeout(PATIENCE, cluster.admin.list_group_offsets(group)).await.ok()?.ok()?;
-    Some(offsets.into_iter().map(|one| (one.partition, one.offset)).collect())
+) -> Result<BTreeMap<TopicPartition, Offset>, Failure> {
+    match cluster.clock().timeout(PATIENCE, cluster.admin.list_group_offsets(group)).await {
+        Ok(Outcome::Ok(offsets)) => Ok(offsets.into_iter().map(|one| (one.partition, one.offset)).collect()),
+        Ok(Outcome::Failed(error) | Outcome::Unknown(error)) if error.is_denial() => {
+            Err(Failure::Denied(format!(
+                "The offsets of the group {} are unknown because of an ACL in {}; allow Describe on it, or add it to groups.exclude.",
+                group.escape_debug(),
+                cluster.alias
+            )))
+        }
+        _ => Err(Failure::NoResponse),
+    }
 }
 
 /// What is left when the source is lost.
@@ -56,10 +83,18 @@ pub(super) async fn in_target<P: Platform>(
     config: &FlowConfig,
     target: &Cluster<P>,
     topics: &Topics,
-) -> Option<Vec<GroupStatus>> {
-    let mut groups = Vec::new();
-    for (group, own) in stored(config, target, topics).await? {
-        let synced = committed(target, &group).await?;
+) -> Found {
+    let Some(checkpoints) = stored(config, target, topics).await else { return unread() };
+    let (mut groups, mut doubt) = (Vec::new(), None);
+    for (group, own) in checkpoints {
+        let synced = match committed(target, &group).await {
+            Ok(synced) => synced,
+            Err(Failure::NoResponse) => return unread(),
+            Err(Failure::Denied(sentences)) => {
+                doubt.get_or_insert(sentences);
+                continue;
+            }
+        };
         groups.extend(own.into_values().map(|one| GroupStatus {
             group: one.group,
             committed: None,
@@ -70,20 +105,34 @@ pub(super) async fn in_target<P: Platform>(
             partition: one.partition,
         }));
     }
-    Some(groups)
+    (groups, doubt)
 }
 
 /// `partitions` are in the order of their names.
 pub(super) async fn in_both<P: Platform>(
     config: &FlowConfig,
-    source: &Cluster<P>,
+    (source, sight): (&Cluster<P>, &Sight),
     (target, topics): (&Cluster<P>, &Topics),
     evidence: &BTreeMap<TopicPartition, Evidence>,
     partitions: &[PartitionStatus],
-) -> Option<Vec<GroupStatus>> {
-    let (checkpoints, mut groups) = (stored(config, target, topics).await?, Vec::new());
-    for group in source.clock().timeout(PATIENCE, checkpoints::groups(config, source)).await.ok()? {
-        let (here, there) = (committed(source, &group).await?, committed(target, &group).await?);
+) -> Found {
+    let Some(checkpoints) = stored(config, target, topics).await else { return unread() };
+    let Ok(listed) = source.clock().timeout(PATIENCE, checkpoints::groups(config, source)).await else {
+        return unread();
+    };
+    // A group that the list leaves out is refused when it is asked for by name.
+    let named = config.groups.names().filter(|name| !sight.lists_all_groups() && config.groups.accepts(name));
+    let (mut groups, mut doubt) = (Vec::new(), None);
+    for group in listed.into_iter().chain(named.map(str::to_owned)).collect::<BTreeSet<_>>() {
+        let both = async { Ok((committed(source, &group).await?, committed(target, &group).await?)) };
+        let (here, there) = match both.await {
+            Ok(both) => both,
+            Err(Failure::NoResponse) => return unread(),
+            Err(Failure::Denied(sentences)) => {
+                doubt.get_or_insert(sentences);
+                continue;
+            }
+        };
         for (partition, offset) in here {
             let Ok(index) = partitions.binary_search_by(|one| one.partition.cmp(&partition)) else {
                 continue;
@@ -106,7 +155,7 @@ pub(super) async fn in_both<P: Platform>(
             });
         }
     }
-    Some(groups)
+    (groups, doubt)
 }
 
 /// How far a group's offset at the target is before the copy of its offset at the source.

@@ -24,8 +24,12 @@ pub struct Status {
     pub has_source: bool,
     /// Every partition to be mirrored, without heartbeats.
     pub partitions: Vec<PartitionStatus>,
-    /// Every group, in each of those partitions in which it has an offset. `None` if their offsets cannot be read.
-    pub groups: Option<Vec<GroupStatus>>,
+    /// Sentences that say why there may be more partitions, and what to do.
+    pub doubt_of_topics: Option<String>,
+    /// Every group, in each of those partitions in which it has an offset.
+    pub groups: Vec<GroupStatus>,
+    /// Sentences that say why there may be more groups, and what to do.
+    pub doubt_of_groups: Option<String>,
 }
 
 /// Asks both clusters. `None` if the target does not respond.
@@ -37,13 +41,18 @@ pub async fn status<P: Platform>(
     let (source, target) = (Cluster::new(&config.source, source), Cluster::new(&config.target, target));
     let there = target.clock().timeout(PATIENCE, target.topics()).await.ok()?;
     let Ok(here) = source.clock().timeout(PATIENCE, source.topics()).await else {
-        return Some(Status {
-            groups: groups::in_target(config, &target, &there).await,
-            ..Status::default()
-        });
+        let (groups, doubt_of_groups) = groups::in_target(config, &target, &there).await;
+        return Some(Status { groups, doubt_of_groups, ..Status::default() });
     };
-    let evidence = evidence::gather(config, (&source, &here), (&target, &there)).await;
+    let (evidence, sight) = evidence::gather(config, (&source, &here), (&target, &there)).await;
     let partitions = partitions::judge(config, &source, &target, &evidence).await;
-    let groups = groups::in_both(config, &source, (&target, &there), &evidence, &partitions).await;
-    Some(Status { has_source: true, partitions, groups })
+    let (groups, unread) =
+        groups::in_both(config, (&source, &sight), (&target, &there), &evidence, &partitions).await;
+    Some(Status {
+        has_source: true,
+        partitions,
+        doubt_of_topics: sight.doubt_of_topics(config),
+        groups,
+        doubt_of_groups: sight.doubt_of_groups(config).or(unread),
+    })
 }

@@ -23,7 +23,9 @@ pub struct PartitionStatus {
     pub end: Option<Offset>,
     /// The first offset that is not known to be mirrored. If there is none, `doubt` says why.
     pub mirrored: Option<Offset>,
-    /// The age of the record at that offset, by its timestamp.
+    /// How many offsets were never mirrored, and never will be.
+    pub missed: Option<u64>,
+    /// The age of the record at `mirrored`, by its timestamp.
     pub age: Option<Duration>,
     /// Why the lag does not tell what a failover would lose.
     pub doubt: Option<Doubt>,
@@ -33,12 +35,15 @@ pub struct PartitionStatus {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[expect(missing_docs, reason = "their texts say it")]
 pub enum Doubt {
+    SourceDenied,
+    CopyDenied,
     Unreadable,
     SourceReplaced,
     SourceTruncated,
     SourceRewritten,
     CopyReplaced,
     CopyTruncated,
+    CopyOutgrown,
     Untracked,
     BeginsLate,
     /// The lag is known anyway.
@@ -48,12 +53,15 @@ pub enum Doubt {
 impl fmt::Display for Doubt {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
+            Doubt::SourceDenied => "the topic cannot be read because of an ACL; allow Read on it, or add it to topics.exclude",
+            Doubt::CopyDenied => "the remote topic cannot be read because of an ACL; allow Read on it",
             Doubt::Unreadable => "the partition, its copy or the mirror's offsets cannot be read",
             Doubt::SourceReplaced => "the topic was deleted and created again",
             Doubt::SourceTruncated => "the source ends before the offset up to which it was mirrored",
             Doubt::SourceRewritten => "the source has other records than those that were mirrored",
             Doubt::CopyReplaced => "the remote topic was deleted and created again",
             Doubt::CopyTruncated => "the remote topic lacks records that it had acknowledged",
+            Doubt::CopyOutgrown => "the remote topic was given more partitions than its source; delete it, and the mirror copies it again",
             Doubt::Untracked => "the mirror's offsets do not show where the records of the remote topic come from",
             Doubt::BeginsLate => "the remote topic lacks the oldest records of the source; delete it, and the mirror copies it again",
             Doubt::DeletedEarly => "the target may have deleted records that the source still has; compare their retention",
@@ -63,6 +71,7 @@ impl fmt::Display for Doubt {
 
 /// The offset up to which the stored position or the last offset sync says that the source is mirrored.
 fn acknowledged(evidence: &Evidence) -> Result<Offset, Doubt> {
+    evidence.obstacle.map_or(Ok(()), Err)?;
     let (source, remote) = evidence.source.as_ref().zip(evidence.remote.as_ref()).ok_or(Doubt::Unreadable)?;
     let last = evidence.syncs.last();
     let known = evidence.position.max(last.map(|(upstream, _)| upstream.next()));
@@ -70,9 +79,10 @@ fn acknowledged(evidence: &Evidence) -> Result<Offset, Doubt> {
         _ if remote.end == Offset::ZERO
             && (evidence.is_same_remote != Some(true) || evidence.is_same_source == Some(false)) =>
         {
-            Ok(source.start)
+            // The copy will begin at the start of the log. What was deleted before it was mirrored stays in the lag.
+            let reached = evidence.position.filter(|_| evidence.is_same_source != Some(false));
+            Ok(reached.or(evidence.owed_from).map_or(source.start, |owed| owed.min(source.start)))
         }
-        _ if !evidence.is_read => Err(Doubt::Unreadable),
         _ if evidence.is_same_source == Some(false) => Err(Doubt::SourceReplaced),
         _ if evidence.is_same_remote == Some(false) => Err(Doubt::CopyReplaced),
         _ if last.is_some_and(|(_, downstream)| *downstream >= remote.end) => Err(Doubt::CopyTruncated),
@@ -199,7 +209,9 @@ pub(super) async fn judge<P: Platform>(
     let (next, now) =
         (next_records(source, &config.consumer, behind.collect()).await, source.clock().now().wall);
     let status = |(partition, known): (TopicPartition, Result<Offset, Doubt>)| {
-        let end = evidence[&partition].source.as_ref().map(|log| log.end);
+        let own = &evidence[&partition];
+        let end = own.source.as_ref().map(|log| log.end);
+        let deleted_since = known.ok().zip(own.source.as_ref()).map(|(known, log)| log.start.since(known));
         let (offset, timestamp) = match next.get(&partition) {
             Some(Next::Record(record)) => (Some(record.offset), Some(record.timestamp)),
             Some(Next::End(offset)) => (Some(*offset), None),
@@ -211,6 +223,7 @@ pub(super) async fn judge<P: Platform>(
         PartitionStatus {
             end,
             mirrored: offset.min(end),
+            missed: deleted_since.map(|count| own.missed.saturating_add(count.try_into().unwrap_or(0))),
             age: age.map(|age| Duration::from_millis(age.try_into().unwrap_or(0))),
             doubt: known.err().or(deleted.binary_search(&partition).ok().map(|_| Doubt::DeletedEarly)),
             partition,
@@ -230,12 +243,11 @@ mod tests {
         Evidence {
             source: Some(Offset(0)..Offset(10)),
             remote: Some(Offset(0)..Offset(9)),
-            is_read: true,
             syncs: vec![(Offset(0), Offset(0)), (Offset(5), Offset(5))],
             position: Some(Offset(8)),
-            last: None,
             is_same_source: Some(true),
             is_same_remote: Some(true),
+            ..Evidence::default()
         }
     }
 
@@ -246,7 +258,7 @@ mod tests {
             (Evidence { source: Some(Offset(10)..Offset(10)), ..usual() }, Ok(8)),
             (Evidence { remote: Some(Offset(0)..Offset(0)), is_same_remote: None, ..usual() }, Ok(0)),
             (Evidence { source: None, ..usual() }, Err(Doubt::Unreadable)),
-            (Evidence { is_read: false, ..usual() }, Err(Doubt::Unreadable)),
+            (Evidence { obstacle: Some(Doubt::SourceDenied), ..usual() }, Err(Doubt::SourceDenied)),
             (Evidence { is_same_source: Some(false), ..usual() }, Err(Doubt::SourceReplaced)),
             (Evidence { is_same_remote: Some(false), ..usual() }, Err(Doubt::CopyReplaced)),
             (Evidence { remote: Some(Offset(0)..Offset(5)), ..usual() }, Err(Doubt::CopyTruncated)),
@@ -254,6 +266,22 @@ mod tests {
             (Evidence { position: None, syncs: Vec::new(), ..usual() }, Err(Doubt::Untracked)),
         ] {
             assert_eq!(acknowledged(&evidence), expected.map(Offset), "{evidence:?}");
+        }
+    }
+
+    #[test]
+    fn without_a_copy_only_what_was_deleted_before_the_flow_or_after_it_was_mirrored_is_no_lag() {
+        for (position, owed_from, expected) in
+            [(None, None, 60), (None, Some(0), 0), (Some(10), Some(0), 10), (Some(80), Some(0), 60)]
+        {
+            let evidence = Evidence {
+                source: Some(Offset(60)..Offset(100)),
+                remote: Some(Offset(0)..Offset(0)),
+                position: position.map(Offset),
+                owed_from: owed_from.map(Offset),
+                ..Evidence::default()
+            };
+            assert_eq!(acknowledged(&evidence), Ok(Offset(expected)), "{evidence:?}");
         }
     }
 

@@ -112,6 +112,7 @@ pub(crate) async fn read<P: Platform>(
     let asker = Asker { admin, platform: kafka.platform(), brokers };
     let mut survey = Survey::default();
     let topics = placement(&asker, &metadata.topics, is_chosen, &mut survey).await;
+    hidden(&asker, is_chosen, &mut survey).await;
     brokers_of(&asker, metadata.brokers, &topics, &mut survey).await;
     let has_defaults = broker_settings(&asker, &mut survey).await;
     survey.keep(topics, is_chosen)?;
@@ -163,6 +164,17 @@ async fn placement<P: Platform>(
     }
     say(&mut survey.assumed, "no topic {}, which could not be described", unread);
     topics
+}
+
+/// Notes the topics that ACLs hide, or that they may hide some.
+async fn hidden<P: Platform>(asker: &Asker<'_, P>, is_chosen: Choice<'_>, survey: &mut Survey) {
+    let (hidden, blind_spot) = asker.admin.hidden_topics(RESPONSE_MAX).await;
+    let chosen = hidden.iter().filter(|name| !name.as_str().starts_with("__") && is_chosen(name.as_str()));
+    say(&mut survey.assumed, "no topic {}, which this user may not describe (DESCRIBE on topics)", chosen);
+    survey.assumed.extend(blind_spot.map(|blind_spot| {
+        let what = if blind_spot.hides_groups() { "topic or group" } else { "topic" };
+        format!("that ACLs hide no {what} (to check that, {blind_spot})")
+    }));
 }
 
 /// Also the controllers.

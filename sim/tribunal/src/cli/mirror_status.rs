@@ -32,13 +32,20 @@ pub(super) fn print(
     };
     streams.show(&text)?;
     let is_known = |status: &Status| {
-        status.has_source && status.groups.is_some() && status.partitions.iter().all(|one| lag(one).is_some())
+        status.has_source
+            && doubts(status).is_empty()
+            && status.partitions.iter().all(|one| lag(one).is_some())
     };
     Ok(if found.iter().all(|(_, status)| status.as_ref().is_some_and(is_known)) {
         Exit::Met
     } else {
         Exit::NotMet
     })
+}
+
+/// Why the status may lack topics or groups.
+fn doubts(status: &Status) -> Vec<&str> {
+    status.doubt_of_topics.iter().chain(&status.doubt_of_groups).map(String::as_str).collect()
 }
 
 fn lag(partition: &PartitionStatus) -> Option<u64> {
@@ -50,10 +57,10 @@ fn to_json(flow: &FlowConfig, status: Option<&Status>) -> Value {
     let partitions = status.iter().flat_map(|status| &status.partitions).map(|one| {
         json!({
             "topic": one.partition.topic.as_str(), "partition": one.partition.partition.0, "end": number(one.end), "mirrored": number(one.mirrored),
-            "lag": lag(one), "lag_ms": one.age.map(|age| age.as_millis()), "unknown": one.doubt.map(|doubt| doubt.to_string()),
+            "lag": lag(one), "missed": one.missed, "lag_ms": one.age.map(|age| age.as_millis()), "unknown": one.doubt.map(|doubt| doubt.to_string()),
         })
     });
-    let groups = status.iter().flat_map(|status| status.groups.iter().flatten()).map(|one| {
+    let groups = status.iter().flat_map(|status| &status.groups).map(|one| {
         json!({
             "group": one.group, "topic": one.partition.topic.as_str(), "partition": one.partition.partition.0,
             "committed": number(one.committed), "checkpoint": number(one.checkpoint), "synced": number(one.synced), "repeats": one.repeats,
@@ -64,7 +71,9 @@ fn to_json(flow: &FlowConfig, status: Option<&Status>) -> Value {
         "source": flow.source, "target": flow.target,
         "source_responds": status.map(|status| status.has_source), "target_responds": status.is_some(),
         "partitions": partitions.collect::<Value>(), "groups": groups.collect::<Value>(),
-        "groups_known": status.is_some_and(|status| status.groups.is_some()),
+        "topics_known": status.is_some_and(|status| status.has_source && status.doubt_of_topics.is_none()),
+        "groups_known": status.is_some_and(|status| status.doubt_of_groups.is_none()),
+        "unknown": status.map(|status| doubts(status).join(" ")).filter(|text| !text.is_empty()),
     })
 }
 
@@ -93,7 +102,7 @@ fn to_text(flow: &FlowConfig, status: Option<&Status>, style: Style) -> String {
             dash(one.age.map(format::time)),
         ]
     });
-    let groups = status.groups.iter().flatten().map(|one| {
+    let groups = status.groups.iter().map(|one| {
         let (group, repeats) =
             (one.group.escape_debug().to_string(), known(one.repeats.map(|records| records.to_string())));
         [
@@ -118,37 +127,52 @@ fn to_text(flow: &FlowConfig, status: Option<&Status>, style: Style) -> String {
 }
 
 fn summary(flow: &FlowConfig, status: &Status) -> String {
-    let groups = match &status.groups {
-        None => " The offsets of the groups cannot be read.".to_owned(),
-        Some(_) if !status.has_source => {
-            format!(" Groups continue in {} at their synced offsets.", flow.target)
-        }
-        Some(groups) => repeats(flow, groups),
-    };
+    let doubt = status.doubt_of_groups.as_ref().map(|doubt| format!(" {doubt}"));
     if !status.has_source {
+        let groups =
+            doubt.unwrap_or_else(|| format!(" Groups continue in {} at their synced offsets.", flow.target));
         return format!("{flow}: {} does not respond, so the lag is unknown.{groups}", flow.source);
     }
-    if status.partitions.is_empty() {
-        return format!("{flow}: no topic of {} matches `topics`.", flow.source);
+    let (partitions, doubt) = (&status.partitions, doubt.unwrap_or_default());
+    if partitions.is_empty() && status.doubt_of_topics.is_none() {
+        return format!("{flow}: no topic of {} matches `topics`.{doubt}", flow.source);
     }
-    format!("{flow}: {}{groups}", loss(&status.partitions))
+    format!("{flow}: {}{}{}{doubt}", loss(status), missed(partitions), repeats(flow, &status.groups))
 }
 
-fn loss(partitions: &[PartitionStatus]) -> String {
+/// The first of these partitions, and how many others there are.
+fn some_of(partitions: &[&PartitionStatus]) -> String {
+    let others = (partitions.len() > 1)
+        .then(|| format!(" and {}", format::plural(partitions.len() as u64 - 1, "other partition")));
+    format!("{}{}", partitions[0].partition, others.unwrap_or_default())
+}
+
+fn missed(partitions: &[PartitionStatus]) -> String {
+    let own: Vec<_> = partitions.iter().filter(|one| one.missed > Some(0)).collect();
+    match format::total(own.iter().filter_map(|one| one.missed)) {
+        0 => String::new(),
+        total => format!(
+            " The mirror has missed {} of {} for good.",
+            format::plural(total, "offset"),
+            some_of(&own)
+        ),
+    }
+}
+
+fn loss(Status { partitions, doubt_of_topics, .. }: &Status) -> String {
     let total = format::total(partitions.iter().filter_map(lag));
     let mut doubts: BTreeMap<Doubt, Vec<&PartitionStatus>> = BTreeMap::new();
     for (doubt, one) in partitions.iter().filter_map(|one| Some((one.doubt?, one))) {
         doubts.entry(doubt).or_default().push(one);
     }
-    if doubts.is_empty() {
+    if doubts.is_empty() && doubt_of_topics.is_none() {
         return format!("a failover now would lose {}.", format::plural(total, "record"));
     }
     let mut text = "what a failover now would lose is unknown.".to_owned();
     for (doubt, own) in doubts {
-        let others = (own.len() > 1)
-            .then(|| format!(" and {}", format::plural(own.len() as u64 - 1, "other partition")));
-        text += &format!(" For {}{}, {doubt}.", own[0].partition, others.unwrap_or_default());
+        text += &format!(" For {}, {doubt}.", some_of(&own));
     }
+    text.extend(doubt_of_topics.iter().map(|doubt| format!(" {doubt}")));
     if total > 0 {
         text += &format!(" The known lag is {}.", format::plural(total, "record"));
     }
