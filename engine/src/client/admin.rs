@@ -1,16 +1,19 @@
 //! An admin client: create topics, describe topics and the cluster, list offsets; in `changes`, `groups`, `hidden`, `questions` and
 //! `survey` all the rest.
 //!
-//! Each call is tried for a minute (`default.api.timeout.ms`) with a metadata refresh between two attempts.
+//! Each call is tried for a minute (`default.api.timeout.ms`) with a metadata refresh between two attempts. Topics that the
+//! controller's quota refuses are sent again: see `quota`.
 
 mod changes;
 mod groups;
 mod hidden;
 mod questions;
+mod quota;
 mod survey;
 #[cfg(test)]
 mod tests;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -32,6 +35,7 @@ use crate::message::{
     MetadataRequest, MetadataResponse, MetadataTopic, NewTopic, OffsetSpec, TopicRef,
 };
 use crate::rng::Rng;
+use crate::time::{Duration, Instant};
 
 /// The brokers of a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -47,6 +51,13 @@ pub struct ClusterDescription {
 /// An admin client.
 pub struct Admin<P: Platform> {
     cluster: Cluster<P>,
+    clock: P::Clock,
+    /// How long one call may wait for the controller's quota.
+    quota_patience: Duration,
+    /// Until when the broker that responded to the last change wants no more requests.
+    quiet_until: Cell<Instant>,
+    /// When the topics that the quota has last refused are sent again.
+    retry_at: Cell<Instant>,
 }
 
 impl<P: Platform> Drop for Admin<P> {
@@ -73,7 +84,13 @@ impl<P: Platform> Admin<P> {
         rng: Rng,
     ) -> Self {
         let signal = Rc::new(Signal::default());
-        Admin { cluster: Cluster::start(&platform, bootstrap.into(), client_id, config, &rng, signal) }
+        Admin {
+            cluster: Cluster::start(&platform, bootstrap.into(), client_id, config, &rng, signal),
+            clock: platform.clock().clone(),
+            quota_patience: API_TIMEOUT,
+            quiet_until: Cell::new(Instant::START),
+            retry_at: Cell::new(Instant::START),
+        }
     }
 
     /// Creates one topic.
@@ -89,6 +106,17 @@ impl<P: Platform> Admin<P> {
     ///
     /// TOPIC_ALREADY_EXISTS after an attempt whose answer was lost is [`Outcome::Unknown`]: it may be our own topic.
     pub async fn create_topics(&self, topics: Vec<NewTopic>) -> BTreeMap<String, Outcome<CreatedTopic>> {
+        const THROTTLED: ClientError = ClientError::Broker(ErrorCode::ThrottlingQuotaExceeded);
+        let outcomes = self.within_quota(
+            topics,
+            async |topics| Outcome::Ok(Vec::from_iter(self.create_in_time(topics).await)),
+            |(_, outcome)| *outcome == Outcome::Failed(THROTTLED),
+            |(name, _), topic| *name == topic.name,
+        );
+        outcomes.await.ok().into_iter().flatten().collect()
+    }
+
+    async fn create_in_time(&self, topics: Vec<NewTopic>) -> BTreeMap<String, Outcome<CreatedTopic>> {
         let mut pending: Pending =
             topics.into_iter().map(|topic| (topic.name.clone(), (topic, None))).collect();
         let mut done = BTreeMap::new();
@@ -98,6 +126,7 @@ impl<P: Platform> Admin<P> {
             .cluster
             .within(API_TIMEOUT, async {
                 loop {
+                    self.quiet().await;
                     under_way = true;
                     self.create_once(&mut pending, &mut done).await;
                     under_way = false;
@@ -126,6 +155,7 @@ impl<P: Platform> Admin<P> {
         let topics = pending.values().map(|(topic, _)| topic.clone()).collect();
         let request = CreateTopicsRequest { topics, timeout, validate_only: false };
         let result: Result<CreateTopicsResponse, CallError> = connection.request(request, timeout).await;
+        self.quiet_until.set(connection.quiet_until());
         let response = match result {
             Ok(response) => response,
             Err(error) => {
@@ -140,6 +170,9 @@ impl<P: Platform> Admin<P> {
             let Some((_, doubt)) = pending.get_mut(&name) else { continue };
             let outcome = match (created.error, &doubt) {
                 (ErrorCode::None, _) => Outcome::Ok(created),
+                (error @ ErrorCode::ThrottlingQuotaExceeded, None) => {
+                    Outcome::Failed(ClientError::Broker(error))
+                }
                 (error, _) if error.is_retriable() => {
                     if effect(error) == Effect::Possible {
                         *doubt = Some(ClientError::Broker(error));

@@ -21,7 +21,7 @@ use crate::message::{
 use crate::offset::Offset;
 use crate::record::{BatchBuilder, Compression, RecordBatch};
 use crate::time::{Duration, Timestamp};
-use crate::wire::{FRAME_BYTES_MAX, decode_request, encode_response, split_frame, supported_versions};
+use crate::wire::{FRAME_BYTES_MAX, decode_request, encode_own_response, split_frame, supported_versions};
 
 /// The topic of all tests.
 pub(in crate::client) const TOPIC: &str = "orders";
@@ -32,6 +32,8 @@ pub(in crate::client) enum Answer {
     Now(Response),
     /// Answers later; requests behind it wait.
     After(Duration, Response),
+    /// Answers with a throttle time, and reads nothing more on the connection for that time.
+    Throttled(Duration, Response),
     /// Never answers, nor anything that comes after it on the connection.
     Silence,
     /// Closes the connection.
@@ -209,11 +211,12 @@ impl TestCluster {
                     (script.borrow_mut())(request)
                 }
             };
-            let response = match answer {
-                Answer::Now(response) => response,
+            let (mut response, throttle) = match answer {
+                Answer::Now(response) => (response, Duration::ZERO),
+                Answer::Throttled(throttle, response) => (response, throttle),
                 Answer::After(wait, response) => {
                     self.platform.sleep(wait).await;
-                    response
+                    (response, Duration::ZERO)
                 }
                 Answer::Silence => {
                     silent = true;
@@ -225,9 +228,18 @@ impl TestCluster {
                 continue;
             }
             let mut out = BytesMut::new();
-            encode_response(header.key, header.version, header.correlation, &response, &mut out);
+            encode_own_response(
+                (header.key, header.version),
+                header.correlation,
+                (throttle, None),
+                &mut response,
+                &mut out,
+            );
             if stream.write_all(&out).await.is_err() {
                 return;
+            }
+            if !throttle.is_zero() {
+                self.platform.sleep(throttle).await;
             }
         }
     }

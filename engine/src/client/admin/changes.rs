@@ -14,7 +14,7 @@ use crate::client::offsets::API_TIMEOUT;
 use crate::client::outcome::{ClientError, Effect, Outcome, effect, given_up, is_stale_metadata};
 use crate::driver::Platform;
 use crate::error::ErrorCode;
-use crate::id::{NodeId, TopicPartition};
+use crate::id::{NodeId, TopicId, TopicPartition};
 use crate::message::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlterConfigsRequest, AlterConfigsResponse,
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, AlteredConfigs, AlteredQuota,
@@ -34,8 +34,19 @@ type Pending = BTreeMap<TopicPartition, (Offset, Option<ClientError>)>;
 impl<P: Platform> Admin<P> {
     /// Checks whether topics could be created. For each that could not, the response has the broker's message.
     pub async fn validate_topics(&self, topics: Vec<NewTopic>) -> Outcome<Vec<CreatedTopic>> {
-        let request = CreateTopicsRequest { topics, timeout: self.request_timeout(), validate_only: true };
-        self.change(request).await.map(|response: CreateTopicsResponse| response.topics)
+        let attempt = async |topics| {
+            let request =
+                CreateTopicsRequest { topics, timeout: self.request_timeout(), validate_only: true };
+            self.change(request).await.map(|response: CreateTopicsResponse| response.topics)
+        };
+        let is_about = |result: &CreatedTopic, topic: &NewTopic| result.name == topic.name;
+        self.within_quota(
+            topics,
+            attempt,
+            |result| result.error == ErrorCode::ThrottlingQuotaExceeded,
+            is_about,
+        )
+        .await
     }
 
     /// Gives topics more partitions, or only checks whether they could have them.
@@ -44,14 +55,37 @@ impl<P: Platform> Admin<P> {
         topics: Vec<MorePartitions>,
         validate_only: bool,
     ) -> Outcome<Vec<CreatedPartitions>> {
-        let request = CreatePartitionsRequest { topics, timeout: self.request_timeout(), validate_only };
-        self.change(request).await.map(|response: CreatePartitionsResponse| response.topics)
+        let attempt = async |topics| {
+            let request = CreatePartitionsRequest { topics, timeout: self.request_timeout(), validate_only };
+            self.change(request).await.map(|response: CreatePartitionsResponse| response.topics)
+        };
+        let is_about = |result: &CreatedPartitions, more: &MorePartitions| result.topic == more.topic;
+        self.within_quota(
+            topics,
+            attempt,
+            |result| result.error == ErrorCode::ThrottlingQuotaExceeded,
+            is_about,
+        )
+        .await
     }
 
     /// Deletes topics by name or id.
     pub async fn delete_topics(&self, topics: Vec<TopicRef>) -> Outcome<Vec<DeletedTopic>> {
-        let request = DeleteTopicsRequest { topics, timeout: self.request_timeout() };
-        self.change(request).await.map(|response: DeleteTopicsResponse| response.topics)
+        let attempt = async |topics| {
+            let request = DeleteTopicsRequest { topics, timeout: self.request_timeout() };
+            self.change(request).await.map(|response: DeleteTopicsResponse| response.topics)
+        };
+        let is_about = |result: &DeletedTopic, topic: &TopicRef| match topic.id {
+            TopicId::ZERO => result.name == topic.name,
+            id => result.id == id,
+        };
+        self.within_quota(
+            topics,
+            attempt,
+            |result| result.error == ErrorCode::ThrottlingQuotaExceeded,
+            is_about,
+        )
+        .await
     }
 
     /// Replaces all settings of things. What is not named goes back to its default.
@@ -202,6 +236,7 @@ impl<P: Platform> Admin<P> {
             .cluster
             .within(API_TIMEOUT, async {
                 loop {
+                    self.quiet().await;
                     let controller = self.cluster.metadata().controller();
                     if let Some(controller) = controller
                         && let Ok(connection) = self.cluster.connect(controller).await
@@ -209,6 +244,7 @@ impl<P: Platform> Admin<P> {
                         under_way = true;
                         let answer = connection.request(request.clone(), self.request_timeout()).await;
                         under_way = false;
+                        self.quiet_until.set(connection.quiet_until());
                         match answer {
                             Ok(response) => return Outcome::Ok(response),
                             Err(error) if error.sent => return Outcome::Unknown(error.into()),

@@ -12,12 +12,14 @@ use crate::error::ErrorCode;
 use crate::id::{NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
 use crate::message::{
     ConfigQuery, ConfigResource, ConfigResourceType, CreatePartitionsResponse, CreateTopicsResponse,
-    CreatedPartitions, CreatedTopic, DeleteRecordsResponse, DeletedRecords, DescribeConfigsResponse,
-    DescribeTopicPartitionsResponse, DescribedConfigs, DescribedPartition, DescribedTopic, MorePartitions,
-    NewTopic, RecordsToDelete, Request,
+    CreatedPartitions, CreatedTopic, DeleteRecordsResponse, DeleteTopicsResponse, DeletedRecords,
+    DeletedTopic, DescribeConfigsResponse, DescribeTopicPartitionsResponse, DescribedConfigs,
+    DescribedPartition, DescribedTopic, MorePartitions, NewTopic, RecordsToDelete, Request, Response,
+    TopicRef,
 };
 use crate::offset::Offset;
 use crate::rng::Rng;
+use crate::time::Duration;
 
 fn start(cluster: &TestCluster) -> Admin<TestPlatform> {
     let (platform, bootstrap) = (cluster.platform.clone(), cluster.bootstrap());
@@ -226,4 +228,86 @@ fn a_topic_on_many_pages_is_put_together() {
 fn pages_that_go_in_circles_are_an_error() {
     let described = pages(|_| page(0, Some(1)));
     assert!(matches!(described, Outcome::Failed(ClientError::Incomplete(_))));
+}
+
+/// A controller whose quota admits one topic in each request, and names `wait` if it refuses others.
+fn with_quota(wait: Duration) -> TestCluster {
+    let cluster = TestCluster::new(&[1]);
+    cluster.broker(1, move |request| {
+        let codes =
+            std::iter::once(ErrorCode::None).chain(std::iter::repeat(ErrorCode::ThrottlingQuotaExceeded));
+        let (count, response): (usize, Response) = match request {
+            Request::CreateTopics(request) => {
+                let result = |(topic, error): (&NewTopic, _)| CreatedTopic {
+                    name: topic.name.clone(),
+                    error,
+                    ..CreatedTopic::default()
+                };
+                let topics = request.topics.iter().zip(codes).map(result).collect();
+                (request.topics.len(), CreateTopicsResponse { topics }.into())
+            }
+            Request::CreatePartitions(request) => {
+                let result = |(more, error): (&MorePartitions, _)| CreatedPartitions {
+                    topic: more.topic.clone(),
+                    error,
+                    error_message: None,
+                };
+                let topics = request.topics.iter().zip(codes).map(result).collect();
+                (request.topics.len(), CreatePartitionsResponse { topics }.into())
+            }
+            Request::DeleteTopics(request) => {
+                let result = |(topic, error): (&TopicRef, _)| DeletedTopic {
+                    name: topic.name.clone(),
+                    id: topic.id,
+                    error,
+                    error_message: None,
+                };
+                let topics = request.topics.iter().zip(codes).map(result).collect();
+                (request.topics.len(), DeleteTopicsResponse { topics }.into())
+            }
+            _ => return Answer::Close,
+        };
+        Answer::Throttled(if count > 1 { wait } else { Duration::ZERO }, response)
+    });
+    cluster
+}
+
+fn three_topics() -> Vec<NewTopic> {
+    ["a", "b", "c"].map(|name| NewTopic::new(name, 1, 1)).into()
+}
+
+#[test]
+fn only_the_topics_that_the_quota_refuses_are_sent_again() {
+    // A request that is sent during this wait times out, because the broker does not read it.
+    let cluster = with_quota(Duration::from_secs(45));
+    let admin = start(&cluster).with_quota_patience(Duration::from_secs(100));
+    let codes: Vec<ErrorCode> = cluster.platform.run(async move {
+        let names = ["a", "b", "c"].map(TopicName::new);
+        let more = names.clone().map(|topic| MorePartitions { topic, count: 2, assignments: None });
+        let named = names.map(|name| TopicRef { name: Some(name), id: TopicId::ZERO });
+        let mut codes = Vec::new();
+        codes.extend(
+            admin.validate_topics(three_topics()).await.ok().expect("checked").iter().map(|it| it.error),
+        );
+        codes.extend(
+            admin.create_topics(three_topics()).await.into_values().map(|it| it.ok().expect("created").error),
+        );
+        codes.extend(
+            admin.create_partitions(more.into(), false).await.ok().expect("added").iter().map(|it| it.error),
+        );
+        codes
+            .extend(admin.delete_topics(named.into()).await.ok().expect("deleted").iter().map(|it| it.error));
+        codes
+    });
+    assert_eq!(codes, [ErrorCode::None; 12]);
+    assert_eq!(cluster.seen(1).len(), 12);
+}
+
+#[test]
+fn a_topic_keeps_the_refusal_of_the_quota_if_the_wait_would_exceed_a_minute() {
+    let cluster = with_quota(Duration::from_secs(45));
+    let admin = start(&cluster);
+    let created = cluster.platform.run(async move { admin.create_topics(three_topics()).await });
+    assert!(created["a"].error().is_none() && created["b"].error().is_none());
+    assert_eq!(created["c"], Outcome::Failed(ClientError::Broker(ErrorCode::ThrottlingQuotaExceeded)));
 }
