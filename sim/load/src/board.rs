@@ -105,7 +105,7 @@ impl Board {
     pub(crate) fn new(workload: Arc<Workload>, access: Access, seed: u64, budget: Arc<Budget>) -> Board {
         let rng = Rng::from_seed(seed);
         Board {
-            values: Values::new(workload.producers(), rng.fork("values")),
+            values: Values::new(workload.producers(), workload.style.sizes.clone(), rng.fork("values")),
             is_over_budget: false.into(),
             schedule: OnceLock::new(),
             status: workload.clients.iter().map(|_| Status::default()).collect(),

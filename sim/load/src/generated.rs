@@ -6,28 +6,33 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use toml::{Table, Value, toml};
-use tribunal_engine::config::nearest::suggest;
+use tribunal_engine::config::nearest::nearest;
 use tribunal_engine::config::properties;
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_scenario::draft::Draft;
+use tribunal_scenario::limits::COPIES_MAX;
 use tribunal_scenario::units::show;
 use tribunal_settings::yaml::{self, Node};
 
+use crate::sizes::{self, Sizes};
+use crate::topics::{MIN_INSYNC, REPLICATION};
 use crate::workload::Style;
 
-/// The most topics of a workload. Each becomes tables of a scenario, whose size is limited.
-pub const TOPICS_MAX: u64 = 200;
+/// The most topics of a workload, and the most subscriptions of all its topics together. They are the `count` of a table.
+pub const TOPICS_MAX: u64 = COPIES_MAX as u64;
 /// The rate of the standard load, and the first of a search that has no other.
 const STANDARD_RATE: f64 = 1_000.0;
 
 /// Workloads have this rate to mean as fast as possible.
 const UNREACHABLE_RATE: f64 = 1e7;
-const WORKLOAD_KEYS: [&str; 17] = [
+const DISTRIBUTION: &str = "messageSizeDistribution";
+const WORKLOAD_KEYS: [&str; 18] = [
     "name",
     "topics",
     "partitionsPerTopic",
     "keyDistributor",
     "messageSize",
+    DISTRIBUTION,
     "useRandomizedPayloads",
     "randomBytesRatio",
     "randomizedPayloadPoolSize",
@@ -69,6 +74,10 @@ pub struct Generated {
     pub style: Style,
     /// Where it differs from the file.
     pub notes: Vec<String>,
+    /// The keys of its files that are not known.
+    pub warnings: Vec<String>,
+    /// The settings of its topics that the user did not ask for.
+    pub chosen: Vec<&'static str>,
 }
 
 /// What the command line says instead of a file.
@@ -123,7 +132,7 @@ pub fn standard(brokers: usize, is_watching: bool, overrides: Overrides) -> Gene
     if keys > 0 {
         draft.set(&["producer", "load", "keys"], keys);
     }
-    Generated { text: draft.to_string(), rate, ..Generated::default() }
+    Generated { text: draft.to_string(), rate, chosen: vec![MIN_INSYNC, REPLICATION], ..Generated::default() }
 }
 
 /// A rate that a scenario accepts, and that is close to this one.
@@ -138,7 +147,7 @@ struct Keys {
 }
 
 impl Keys {
-    fn read(path: &Path, known: &[&str]) -> Result<Keys, String> {
+    fn read(path: &Path) -> Result<Keys, String> {
         let file = path.display().to_string();
         let text = FileLimit::SETTINGS.read_text(path).map_err(|error| format!("{file}: {error}"))?;
         let parsed =
@@ -150,17 +159,42 @@ impl Keys {
                 "{file}: expected one YAML document with keys, as OpenMessaging's files have"
             ));
         };
-        match root.pairs().iter().find(|(key, _)| !known.contains(&key.as_str())) {
-            Some((key, _)) if key == "driverClass" => {
-                Err(format!("{file} is a driver file: pass it with --driver, and a workload before it"))
-            }
-            Some((key, value)) => Err(format!(
-                "{file}:{}: unknown key `{key}`: {}",
+        Ok(Keys { file, root })
+    }
+
+    /// A warning for each key that is not known. OpenMessaging ignores such keys, and its forks have some of their own.
+    fn unknown(&self, known: &[&str]) -> Vec<String> {
+        let unknown = self.root.pairs().iter().filter(|(key, _)| !known.contains(&key.as_str()));
+        let warning = |(key, value): &(String, Node)| {
+            let meant = nearest(key, known.iter().copied()).map(|name| format!(" Did you mean `{name}`?"));
+            format!(
+                "{}:{}: the unknown key `{key}` is ignored.{}",
+                self.file,
                 value.line,
-                suggest(key, known.iter().copied())
-            )),
-            None => Ok(Keys { file, root }),
+                meant.unwrap_or_default()
+            )
+        };
+        unknown.map(warning).collect()
+    }
+
+    /// `None` if it has no distribution, or an empty one.
+    fn sizes(&self) -> Result<Option<Sizes>, String> {
+        let Some(node) = self.root.get(DISTRIBUTION) else { return Ok(None) };
+        let at = |line: usize, problem: &str| format!("{}:{line}: in `{DISTRIBUTION}`, {problem}", self.file);
+        if node.text().is_some() || !node.items().is_empty() {
+            return Err(at(
+                node.line,
+                "each line must be a range of sizes with its weight, such as `256-1KB: 30`",
+            ));
+        } else if node.pairs().is_empty() {
+            return Ok(None);
         }
+        let entries = node.pairs().iter().map(|(range, weight)| {
+            Sizes::entry(range, weight.text().unwrap_or_default())
+                .map_err(|problem| at(weight.line, &problem))
+        });
+        let sizes = Sizes::new(entries.collect::<Result<Vec<_>, _>>()?);
+        sizes.map(Some).ok_or_else(|| at(node.line, "at least one weight must be above 0"))
     }
 
     fn get<T: FromStr + PartialOrd + std::fmt::Display>(
@@ -205,6 +239,7 @@ pub struct Driver {
     consumer: BTreeMap<String, String>,
     /// Whether `enable.auto.commit` is off, so that its consumers commit after each poll.
     commits_async: bool,
+    warnings: Vec<String>,
     /// Its settings of TLS and SASL.
     pub security: Vec<(String, String)>,
 }
@@ -213,7 +248,13 @@ impl Driver {
     /// # Errors
     /// What is wrong, and where.
     pub fn read(path: &Path) -> Result<Driver, String> {
-        let keys = Keys::read(path, &DRIVER_KEYS)?;
+        let keys = Keys::read(path)?;
+        if DRIVER_KEYS.iter().all(|key| *key == "name" || keys.root.get(key).is_none()) {
+            return Err(format!(
+                "{} is no driver file, because it has neither `driverClass` nor settings of topics or clients",
+                keys.file
+            ));
+        }
         if keys.root.text_at("driverClass").is_some_and(|class| {
             !class.ends_with("BenchmarkDriver") || !class.contains("afka") && !class.contains("edpanda")
         }) {
@@ -238,6 +279,7 @@ impl Driver {
             producer,
             consumer,
             commits_async,
+            warnings: keys.unknown(&DRIVER_KEYS),
             security: security.into_iter().collect(),
         })
     }
@@ -260,13 +302,28 @@ pub fn open_messaging(
     brokers: usize,
     overrides: Overrides,
 ) -> Result<Generated, String> {
-    let keys = Keys::read(path, &WORKLOAD_KEYS)?;
+    let keys = Keys::read(path)?;
+    if keys.root.get("driverClass").is_some() {
+        return Err(format!(
+            "{} is a driver file: pass it with --driver, and a workload before it",
+            keys.file
+        ));
+    }
     let topics = keys.required("topics", (1, TOPICS_MAX))?;
     let partitions = keys.required("partitionsPerTopic", (1, tribunal_scenario::limits::PARTITIONS_MAX))?;
     let producers = keys.required("producersPerTopic", (1_i64, 1_000))?;
     let groups = keys.required("subscriptionsPerTopic", (0_u64, 100))?;
     let members = keys.required("consumerPerSubscription", (0_i64, 1_000))?;
-    let size = overrides.size.map_or_else(|| keys.required("messageSize", (0, 64 << 20)), Ok)?;
+    let subscriptions = if members > 0 { topics * groups } else { 0 };
+    if subscriptions > TOPICS_MAX {
+        return Err(format!(
+            "{}: `topics` times `subscriptionsPerTopic` is {subscriptions}, and must be at most {TOPICS_MAX}",
+            keys.file
+        ));
+    }
+    let sizes = if overrides.size.is_some() { None } else { keys.sizes()? };
+    let size = overrides.size.or(sizes.as_ref().map(Sizes::mean));
+    let size = size.map_or_else(|| keys.required("messageSize", (0, sizes::BYTES_MAX)), Ok)?;
     let written = keys.required("producerRate", (0.0, 1e9))?;
     let minutes = |minutes: f64| Duration::from_secs_f64(minutes * 60.0);
     let mut duration = overrides
@@ -290,7 +347,13 @@ pub fn open_messaging(
     let rate =
         overrides.rate.unwrap_or(if searches || is_unlimited { 10.0 * STANDARD_RATE } else { written });
     let commits_async = driver.commits_async;
-    let (mut style, mut notes) = (Style { is_even: true, commits_async, backlog: None }, Vec::new());
+    let (mut style, mut notes) = (Style { is_even: true, commits_async, backlog: None, sizes }, Vec::new());
+    if style.sizes.is_some() {
+        notes.push(format!(
+            "Each value has the largest size of its range in `{DISTRIBUTION}`, as in OpenMessaging. Estimates and the simulation use the mean of {}.",
+            crate::size(size)
+        ));
+    }
     if ["payloadFile", "randomizedPayloadPoolSize"].iter().any(|key| keys.root.get(key).is_some()) {
         notes.push(
             "The workload's payloads are not used: every value is unique, so that it can be verified."
@@ -320,44 +383,36 @@ pub fn open_messaging(
     let (name, length) = (keys.root.text_at("name").unwrap_or("OpenMessaging workload"), show(duration));
     let replication = driver.replication.unwrap_or(brokers.min(3) as i64);
     let (each, bytes) = (per_client(rate / (topics as f64 * producers as f64)), format!("{size}B"));
-    let (mut of_topics, mut of_producers, mut of_groups) = (Table::new(), Table::new(), Table::new());
-    for number in 0..topics {
-        let topic = format!("t{number}");
-        of_topics.insert(
-            topic.clone(),
-            with_settings(toml! { partitions = partitions replication = replication }, &driver.topic),
-        );
-        let (own, each, bytes) = (topic.as_str(), each.as_str(), bytes.as_str());
-        let mut producer = toml! { topic = own count = producers rate = each value-size = bytes };
-        producer.extend(distinct.map(|keys| ("keys".to_owned(), keys.into())));
-        producer.extend(
-            is_randomized.then(|| ("compresses-to".to_owned(), format!("{:.0}%", random * 100.0).into())),
-        );
-        of_producers.insert(format!("p{number}"), with_settings(producer, &driver.producer));
-        for group in (0..groups).filter(|_| members > 0) {
-            let commit = if commits_async { "after-processing" } else { "auto" };
-            of_groups.insert(
-                format!("g{number}x{group}"),
-                with_settings(toml! { topics = [own] members = members commit = commit }, &driver.consumer),
-            );
-        }
+    let (topics, subscriptions) = (topics as i64, subscriptions as i64);
+    let topic = toml! { count = topics partitions = partitions replication = replication };
+    let mut producer = toml! { topic = "t" count = producers rate = each value-size = bytes };
+    producer.extend(distinct.map(|keys| ("keys".to_owned(), keys.into())));
+    producer.extend(
+        is_randomized.then(|| ("compresses-to".to_owned(), format!("{:.0}%", random * 100.0).into())),
+    );
+    let mut scenario = Draft::from(toml! { format = 1 name = name [run] duration = length });
+    scenario.set(&["cluster"], cluster(brokers.max(replication as usize)));
+    let mut add = |kind: &str, name: &str, table: Value| {
+        scenario.set(&[kind], Table::from_iter([(name.to_owned(), table)]));
+    };
+    add("topic", "t", with_settings(topic, &driver.topic));
+    add("producer", "p", with_settings(producer, &driver.producer));
+    if subscriptions > 0 {
+        // The groups take the topics in turn, so each topic gets the same number of them.
+        let commit = if commits_async { "after-processing" } else { "auto" };
+        let groups = toml! { count = subscriptions topics = ["t"] divide-topics = true members = members commit = commit };
+        add("consumer", "g", with_settings(groups, &driver.consumer));
     }
-    let mut scenario = toml! { format = 1 name = name [run] duration = length };
-    let tables = [
-        ("cluster", cluster(brokers.max(replication as usize))),
-        ("topic", of_topics.into()),
-        ("producer", of_producers.into()),
-        ("consumer", of_groups.into()),
-    ];
-    scenario.extend(tables.map(|(kind, tables)| (kind.to_owned(), tables)));
     let warm_up = (overrides.duration.is_none() && !searches).then(|| minutes(warm_up));
     Ok(Generated {
-        text: Draft::from(scenario).to_string(),
+        text: scenario.to_string(),
         rate,
         is_unlimited,
         searches,
         warm_up,
         style,
         notes,
+        warnings: [keys.unknown(&WORKLOAD_KEYS), driver.warnings.clone()].concat(),
+        chosen: driver.replication.is_none().then_some(REPLICATION).into_iter().collect(),
     })
 }

@@ -19,9 +19,11 @@ mod final_read;
 pub mod generated;
 mod host;
 pub mod real;
+mod redpanda;
 mod result;
 mod run;
 mod search;
+mod sizes;
 pub mod survey;
 #[cfg(test)]
 mod tests;
@@ -36,6 +38,7 @@ mod workload;
 pub use board::Interrupts;
 pub use host::Access;
 pub use run::Progress;
+pub use sizes::Sizes;
 pub use tribunal_sim::campaign::search::Bound;
 pub use workload::{Style, set_duration};
 

@@ -7,6 +7,8 @@ use tribunal_scenario::plan::{ProducerPlan, VALUE_MAGIC, id_in_value};
 use tribunal_scenario::units::SizeRange;
 use tribunal_sim::evidence::history::{RECORD_ID_BYTES, RecordId};
 
+use crate::sizes::Sizes;
+
 /// The id and the scheduled time, and therefore the smallest value.
 pub(crate) const HEAD_BYTES: usize = RECORD_ID_BYTES + 8;
 
@@ -22,28 +24,44 @@ pub(crate) struct Values {
     pool: Vec<u8>,
     /// For each producing client, its sizes and the millionths of a value that are random.
     shapes: Vec<(SizeRange, u64)>,
+    /// Takes the place of the sizes of all clients.
+    sizes: Option<Sizes>,
 }
 
 impl Values {
-    pub(crate) fn new<'a>(clients: impl Iterator<Item = &'a ProducerPlan>, mut rng: Rng) -> Values {
+    pub(crate) fn new<'a>(
+        clients: impl Iterator<Item = &'a ProducerPlan>,
+        sizes: Option<Sizes>,
+        mut rng: Rng,
+    ) -> Values {
         let shape =
             |table: &ProducerPlan| (table.value_size, table.compresses_to.unwrap_or(1_000_000).into());
         let shapes: Vec<(SizeRange, u64)> = clients.map(shape).collect();
-        let largest = shapes.iter().map(|(sizes, _)| sizes.max).max().unwrap_or(0) as usize;
+        let largest = shapes
+            .iter()
+            .map(|(sizes, _)| sizes.max)
+            .chain(sizes.iter().flat_map(Sizes::all))
+            .max()
+            .unwrap_or(0) as usize;
         let mut pool = vec![0; POOL_BYTES + largest];
         pool.as_chunks_mut().0.iter_mut().for_each(|word| *word = rng.next_u64().to_le_bytes());
-        Values { pool, shapes }
+        Values { pool, shapes, sizes }
     }
 
     /// The random bytes of a value, and the length of the filling after them.
     fn body(&self, RecordId { producer, sequence }: RecordId) -> Option<(&[u8], usize)> {
         let (SizeRange { min, max }, random) = *self.shapes.get(producer as usize)?;
         let name = (u64::from(producer) << 40) ^ sequence;
-        let size = if min == max { min } else { Rng::from_seed(name).between(min, max) };
+        // Each value takes its random bytes one stride after those of the value before it, so that they do not overlap.
+        let (size, stride) = match &self.sizes {
+            Some(sizes) => (sizes.draw(&mut Rng::from_seed(name)), (self.pool.len() - POOL_BYTES) as u64 | 1),
+            None if min == max => (min, max),
+            None => (Rng::from_seed(name).between(min, max), max),
+        };
         let body = size.saturating_sub(HEAD_BYTES as u64);
         let random = (body * random / 1_000_000) as usize;
-        let start =
-            (sequence.wrapping_mul(max).wrapping_add(u64::from(producer) * 1_048_573)) as usize % POOL_BYTES;
+        let start = (sequence.wrapping_mul(stride).wrapping_add(u64::from(producer) * 1_048_573)) as usize
+            % POOL_BYTES;
         Some((&self.pool[start..start + random], body as usize - random))
     }
 

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{NodeId, TopicId};
 use tribunal_engine::message::{MetadataBroker, MetadataPartition, MetadataResponse};
 use tribunal_engine::time::Instant;
+use tribunal_results::artifact::Product;
 use tribunal_sim::judge::measure::Span;
 
 use crate::workload::{Place, Workload};
@@ -50,6 +52,7 @@ pub(crate) struct Election {
 
 #[derive(Default)]
 pub(crate) struct View {
+    pub(crate) product: Product,
     /// Every broker that was ever listed, and those that are.
     pub(crate) brokers: BTreeMap<NodeId, MetadataBroker>,
     pub(crate) alive: Vec<NodeId>,
@@ -77,6 +80,7 @@ impl View {
     }
 
     pub(crate) fn take(&mut self, workload: &Workload, response: &MetadataResponse, now: Instant) {
+        self.product = response.cluster_id.as_deref().map_or(self.product, Product::of);
         // A broker that has not caught up lists none.
         if !response.brokers.is_empty() {
             let before =
@@ -106,8 +110,13 @@ impl View {
     }
 
     fn take_partition(&mut self, topic: usize, seen: &MetadataPartition, now: Instant) {
-        let (place, leader, epoch, mut isr) =
-            ((topic, seen.partition.0), seen.leader, seen.leader_epoch.0, seen.isr.clone());
+        let (place, epoch, mut isr) = ((topic, seen.partition.0), seen.leader_epoch.0, seen.isr.clone());
+        // With this error, Redpanda names a replica as a guess.
+        let leader = if seen.error == ErrorCode::LeaderNotAvailable { NodeId::NONE } else { seen.leader };
+        if self.product == Product::Redpanda {
+            // It lists every replica as in sync, but only the brokers that are alive.
+            isr.retain(|id| self.alive.contains(id));
+        }
         isr.sort_unstable();
         let known = self.partitions.entry(place).or_insert_with(|| Partition {
             leader,
@@ -133,8 +142,14 @@ impl View {
         }
         if leader != NodeId::NONE && known.led != (leader, epoch) {
             let (from, before) = std::mem::replace(&mut known.led, (leader, epoch));
-            // A reassignment gives a leader the next epoch. If it was away, that has used one up.
-            let is_new = from != leader || epoch > before + 1;
+            let is_new = match self.product {
+                // A reassignment gives a leader the next epoch. If it was away, that has used one up.
+                Product::Kafka => from != leader || epoch > before + 1,
+                // The epoch is the term of Raft, which has one leader. Until that is known, Metadata names some replica.
+                Product::Redpanda => epoch > before,
+            };
+            let guessed = self.elections.iter_mut().rfind(|one| one.place == place && one.epoch == epoch);
+            guessed.into_iter().filter(|_| !is_new).for_each(|election| election.to = leader);
             self.elections.extend((is_new && from != NodeId::NONE).then_some(Election {
                 at: now,
                 place,

@@ -5,6 +5,7 @@ use tribunal_engine::time::Duration;
 use tribunal_scenario::plan::{Client, ConsumerPlan, ProducerPlan};
 use tribunal_scenario::{Plan, Scenario};
 
+use crate::sizes::Sizes;
 use crate::value::HEAD_BYTES;
 
 /// The time that a cluster gets to recover, unless the scenario states one or its settings need more.
@@ -16,7 +17,7 @@ pub(crate) const RECORD_OVERHEAD_BYTES: u64 = 72;
 pub(crate) type Place = (usize, i32);
 
 /// What a load does that a scenario has no key for.
-#[derive(Clone, Copy, PartialEq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Style {
     /// Records are evenly spaced, instead of being a Poisson process.
     pub is_even: bool,
@@ -24,6 +25,8 @@ pub struct Style {
     pub commits_async: bool,
     /// Consumers wait until so many records are acknowledged. The time until they have drained this share of them is reported.
     pub backlog: Option<(u64, f64)>,
+    /// The sizes of all values. `value-size` is then their mean.
+    pub sizes: Option<Sizes>,
 }
 
 /// What one client does.
@@ -40,6 +43,8 @@ pub(crate) struct Workload {
     pub(crate) plan: Plan,
     pub(crate) style: Style,
     pub(crate) warm_up: Duration,
+    /// The settings that `bench` would add to its topics, and that the cluster refuses.
+    pub(crate) left_out: Vec<&'static str>,
     /// What its topics and groups begin with.
     prefix: String,
     /// The names that the topics of the plan have in the cluster.
@@ -65,6 +70,7 @@ impl Workload {
             plan,
             style,
             warm_up,
+            left_out: Vec::new(),
         }
     }
 

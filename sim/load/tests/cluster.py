@@ -155,8 +155,8 @@ class Cluster(Observer):
         self.do("resume", *self.nodes)
         wait_for("three brokers", lambda: len(self.metadata().brokers) == len(self.nodes))
 
-    def set_quota(self, client, *bytes_per_second):
-        subprocess.run([*JAVA, HERE / "Quota.java", self.bootstrap, client, *map(str, bytes_per_second)], check=True, capture_output=True, timeout=120)
+    def set_quota(self, client, quota, *value):
+        subprocess.run([*JAVA, HERE / "Quota.java", self.bootstrap, client, quota, *map(str, value)], check=True, capture_output=True, timeout=120)
 
 
 @functools.cache

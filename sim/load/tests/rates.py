@@ -32,8 +32,8 @@ class Rates(Bench):
         quota, size = 500_000, 1_000
         # A JVM that has just started would be the limit of the first steps.
         self.measured(self.start(self.scenario(), "--rate", "2000/s", out="warm"), "warm")
-        self.cluster.set_quota("tribunal-bench", quota)
-        self.addCleanup(self.cluster.set_quota, "tribunal-bench")
+        self.cluster.set_quota("tribunal-bench", "producer_byte_rate", quota)
+        self.addCleanup(self.cluster.set_quota, "tribunal-bench", "producer_byte_rate")
         # Brokers measure a quota over eleven seconds, so a shorter step could exceed it unnoticed.
         step = ["--rate", "300/s", "--duration", "15s", "--record-size", f"{size}B"]
         result = self.measured(self.start(self.scenario(), "--find-rate", "p99(produce) < 500ms", *step), seconds=900)

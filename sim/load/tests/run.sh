@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../../.."
 server=served all=(sample safety verdicts rates workloads beside)
 if [ "${1:-}" = --kafka ]; then
     shift
-    server=kafka all+=(secured copied)
+    server=kafka all+=(secured copied mutations)
 fi
 [ $# -gt 0 ] || set -- "${all[@]}"
 jars=$(engine/tests/kafka/jars.sh)

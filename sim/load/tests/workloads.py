@@ -1,6 +1,6 @@
 """Workload and driver files in the format of the OpenMessaging Benchmark."""
 
-from harness import USAGE, Bench
+from harness import Bench
 
 WORKLOAD = {
     "name": "A small workload",
@@ -72,6 +72,12 @@ class OpenMessaging(Bench):
         self.assertNotIn("broken", self.result().outcomes.values())
         self.assert_nothing_left()
 
-    def test_an_unknown_key_is_an_error(self):
-        self.ends(self.start(*self.files(producerRates=10)), USAGE)
-        self.assertRegex(self.output(), "workload.yaml:12: unknown key `producerRates`.*producerRate")
+    def test_sizes_follow_a_distribution_and_an_unknown_key_is_ignored(self):
+        files = self.files(sampleRateMillis=1000, messageSizeDistribution='{"0-100": 3, "100-2KB": 1}')
+        self.assert_held(self.measured(self.start(*files, "--rate", "400/s", "--duration", "5s", "--keep")))
+        self.assertIn("warning workload.yaml:12: the unknown key `sampleRateMillis` is ignored.", self.output())
+        [topic] = self.own(self.cluster.topics())
+        sizes = [len(value) for value in self.cluster.values(topic) if not value.startswith(b"tribunal bench")]
+        self.assertEqual(set(sizes), {100, 2048})
+        self.assertAlmostEqual(sizes.count(100) / len(sizes), 0.75, delta=0.05)
+        self.clean()

@@ -1,6 +1,6 @@
 //! A measurement of a real cluster in words and tables, for the headline, the terminal and the page.
 
-use crate::artifact::{Bench, BenchLatency, BenchRun, Limit, RateSearch};
+use crate::artifact::{Bench, BenchLatency, BenchRun, Limit, Product, RateSearch};
 use crate::format;
 
 /// A table whose cells are text.
@@ -202,10 +202,14 @@ impl Bench {
         let drained = self.runs.iter().filter_map(|run| run.drain_ns).max();
         let drained =
             drained.map(|time| format!(" Consumers drained the backlog in {}.", format::duration(time)));
+        let broker = match self.product() {
+            Product::Kafka => "broker",
+            Product::Redpanda => "Redpanda broker",
+        };
         format!(
             "{events}{} Measured on {} of cluster {}, with Tribunal's clients.",
             drained.unwrap_or_default(),
-            format::plural(self.brokers.len() as u64, "broker"),
+            format::plural(self.brokers.len() as u64, broker),
             self.cluster_id
         )
     }

@@ -14,6 +14,8 @@ use tribunal_scenario::limits::{CPU_COST_MAX, PAUSE_GAP_MIN, PAUSE_MAX};
 
 use super::twin::Size;
 use super::{Sample, Simulator};
+use crate::generated::Generated;
+use crate::topics::{MIN_INSYNC, REPLICATION};
 
 /// How a file that `--calibrate` has written begins.
 pub const HEAD: &str = "# Written by `tribunal bench --calibrate`";
@@ -34,6 +36,8 @@ enum Probe {
 /// The variant that a cluster may refuse, because it sets `flush.messages`.
 pub const OPTIONAL: usize = Probe::Fsync as usize;
 
+const FLUSH: &str = "flush.messages";
+const WARM_UP: Duration = Duration::from_secs(1);
 const OF_A_STEP: Size = Size { records: 20_000.0, bytes: 1e8, seeds: 1 };
 const OF_A_PREDICTION: Size = Size { records: 200_000.0, bytes: 2e8, seeds: 3 };
 const PASSES: usize = 2;
@@ -47,16 +51,17 @@ const TAIL_DURATION: Duration = Duration::from_secs(40);
 /// One-way latencies and the time of an fsync, in nanoseconds.
 const LATENCIES: (f64, f64) = (2e3, 5e8);
 
-/// The text of the scenario whose variants are the probes.
+/// The scenario whose variants are the probes.
 #[must_use]
-pub fn probes(brokers: usize) -> String {
+pub fn probes(brokers: usize) -> Generated {
     let (partitions, replication) = (2 * brokers, brokers.min(3));
-    format!(
+    let text = format!(
         "{}\n[cluster]\nbrokers = {}\n\n[topic.probe]\npartitions = {partitions}\nreplication = {replication}\nconfig = {{ \"min.insync.replicas\" = {} }}\n",
         include_str!("probes.toml"),
         brokers.clamp(3, 99),
         (replication - 1).max(1)
-    )
+    );
+    Generated { text, warm_up: Some(WARM_UP), chosen: vec![MIN_INSYNC, REPLICATION], ..Generated::default() }
 }
 
 /// Gives the probe of the tail the time that it needs.
@@ -266,6 +271,21 @@ impl Fit<'_> {
 }
 
 impl Simulator<'_> {
+    /// Why the probe of `fsync` may not have flushed each record. A cluster can accept the setting and ignore it.
+    fn why_not_flushed(self) -> Option<String> {
+        let Some(run) = self.runs_of(OPTIONAL).next() else {
+            return Some(format!("the cluster refuses {FLUSH}"));
+        };
+        match run.settings[0].value(FLUSH) {
+            Some("1") => None,
+            Some(other) => Some(format!(
+                "the cluster gave the probe {FLUSH}={} in place of 1",
+                tribunal_scenario::one_line(other)
+            )),
+            None => Some(run.settings[0].why_unknown(FLUSH)),
+        }
+    }
+
     /// Fits the hardware to the measured [`probes`].
     ///
     /// # Errors
@@ -295,11 +315,11 @@ impl Simulator<'_> {
                 format::plural(cores.into(), "core")
             )
         }));
-        if self.runs_of(OPTIONAL).next().is_some() {
+        if let Some(why) = self.why_not_flushed() {
+            notes.push(format!("`fsync` is not measured, because {why}."));
+        } else {
             fit.figures.fsync = Some(1e6);
             fit.solve(Probe::Fsync, LATENCIES, |figures| figures.fsync.get_or_insert_default())?;
-        } else {
-            notes.push("The cluster refuses flush.messages, so `fsync` is not measured.".to_owned());
         }
         fit.figures.pauses = fit.pauses()?;
         let hardware = fit.hardware();
@@ -317,13 +337,15 @@ mod tests {
     use super::super::{Observed, RealRun};
     use super::*;
     use crate::Interrupts;
+    use crate::tests::{denied, listed};
 
     /// Calibrates against a simulated cluster with this hardware.
     fn recovered(hidden: &Table, local_cores: Option<u16>) -> Calibration {
-        let (scenario, _) = tribunal_scenario::parse("probes", &probes(3)).unwrap();
+        let (scenario, _) = tribunal_scenario::parse("probes", &probes(3).text).unwrap();
         let run = |variant: usize| RealRun {
             variant,
             plan: scenario.variants[variant].clone(),
+            settings: vec![listed(&[(FLUSH, "1")])],
             firings: Vec::new(),
             sample: Sample::default(),
         };
@@ -364,6 +386,39 @@ mod tests {
         let including = "format = 1\nname = 't'\ninclude = ['mine.toml']\nrun.duration = '1s'\ntopic.t = {}\nproducer.p = { topic = 't', rate = '5/s' }";
         let (scenario, _) = tribunal_scenario::parse_with("t", including, &|_| Ok(file.clone())).unwrap();
         assert!(scenario.variants[0].cluster.client_latency.is_some());
+    }
+
+    #[test]
+    fn fsync_is_fitted_only_to_a_topic_that_flushes_each_record() {
+        let (scenario, _) = tribunal_scenario::parse("probes", &probes(3).text).unwrap();
+        let why = |settings: Option<_>| {
+            let (plan, sample) = (scenario.variants[OPTIONAL].clone(), Sample::default());
+            let run = settings.map(|own| RealRun {
+                variant: OPTIONAL,
+                plan,
+                settings: vec![own],
+                firings: Vec::new(),
+                sample,
+            });
+            let observed = Observed { runs: run.into_iter().collect(), ..Observed::default() };
+            Simulator {
+                scenario: &scenario,
+                observed: &observed,
+                jobs: 1,
+                interrupts: &Interrupts::default(),
+            }
+            .why_not_flushed()
+        };
+        assert_eq!(why(Some(listed(&[(FLUSH, "1")]))), None);
+        assert_eq!(why(None).unwrap(), "the cluster refuses flush.messages");
+        assert_eq!(
+            why(Some(listed(&[(MIN_INSYNC, "2")]))).unwrap(),
+            "the cluster has no setting flush.messages"
+        );
+        assert!(
+            why(Some(listed(&[(FLUSH, "10000")]))).unwrap().contains("flush.messages=10000 in place of 1")
+        );
+        assert!(why(Some(denied())).unwrap().contains("needs DESCRIBE_CONFIGS"));
     }
 
     #[test]

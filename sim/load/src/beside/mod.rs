@@ -20,6 +20,7 @@ use tribunal_sim::campaign::{CampaignOptions, Pending, Shard, run_pending};
 use tribunal_sim::run::{RunOutcome, run_for_campaign};
 use twin::Size;
 
+use crate::topics::TopicSettings;
 use crate::{Interrupts, nanos};
 
 /// The most records that are simulated for one variant.
@@ -32,6 +33,8 @@ pub(crate) struct RealRun {
     pub(crate) variant: usize,
     /// With the rate and the duration that it really had.
     pub(crate) plan: Plan,
+    /// What the cluster reported of each topic.
+    pub(crate) settings: Vec<TopicSettings>,
     pub(crate) firings: Vec<Fired>,
     pub(crate) sample: Sample,
 }

@@ -11,6 +11,7 @@ use tribunal_scenario::units::DurationRange;
 use tribunal_scenario::{Plan, Scenario};
 
 use super::RealRun;
+use crate::topics::MIN_INSYNC;
 use crate::value::HEAD_BYTES;
 
 /// The keys of `[cluster]` that describe hardware. They stay, and the observed cluster replaces the others.
@@ -63,6 +64,16 @@ pub(super) fn scenario(
     let plan = &mut scenario.variants[0];
     plan.run.network = Network::Direct;
     plan.producers.iter_mut().zip(&run.plan.producers).for_each(|(table, real)| load_as(table, real));
+    let inherited = plan.cluster.config.topic_defaults.min_insync_replicas;
+    for ((topic, real), settings) in plan.topics.iter_mut().zip(&run.plan.topics).zip(&run.settings) {
+        // The cluster can have refused or overridden what the scenario says.
+        (topic.replication, topic.properties) = (real.replication, real.properties.clone());
+        topic
+            .properties
+            .extend(settings.value(MIN_INSYNC).map(|least| (MIN_INSYNC.to_owned(), least.to_owned())));
+        topic.config.min_insync_replicas =
+            topic.properties.get(MIN_INSYNC).and_then(|least| least.parse().ok()).unwrap_or(inherited);
+    }
     plan.faults = faults(plan, run);
     crate::set_duration(&mut scenario, run.plan.run.duration);
     Ok(scenario)

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_scenario::Plan;
 use tribunal_scenario::action::Action;
+use tribunal_scenario::expr::Quantity;
 use tribunal_scenario::plan::{Altered, Injection, Trigger};
 use tribunal_scenario::reassignment::Placement;
 use tribunal_scenario::target::Target;
@@ -22,6 +23,8 @@ pub(crate) struct Needs {
     pub(crate) coordinators: BTreeSet<String>,
     /// Whether the controllers must be known.
     pub(crate) quorum: bool,
+    /// Whether a target or a condition depends on an ISR.
+    pub(crate) isr: bool,
     /// Where faults differ from the simulation.
     pub(crate) notes: Vec<String>,
 }
@@ -65,6 +68,7 @@ pub(crate) fn needs(plan: &Plan) -> Result<Needs, String> {
         if let Trigger::When(condition) = &fault.trigger {
             let rest = observable(condition)
                 .ok_or_else(|| refused(format!("waits for `{condition}`, which clients cannot observe")))?;
+            needs.isr |= rest.quantities().iter().any(|(quantity, _)| matches!(quantity, Quantity::Isr(_)));
             if rest != *condition {
                 needs.notes.push(format!(
                     "Fault {} fires when `{rest}`: clients cannot observe the rest of `{condition}`.",
@@ -157,6 +161,7 @@ impl Needs {
             {
                 return Err(format!("targets `{target}`, and `bench` watches only its own topics"));
             }
+            Target::Isr(_) => self.isr = true,
             Target::Any(set) | Target::Minority(set) | Target::Majority(set) | Target::Disk(set) => {
                 self.add_target(plan, set)?;
             }

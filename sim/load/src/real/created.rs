@@ -15,15 +15,18 @@ use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{TopicId, TopicName};
 use tribunal_engine::message::TopicRef;
 
-use super::Cluster;
+use super::{Cluster, quota};
 use crate::client::Pausable;
 use crate::topics;
 use crate::workload::Workload;
 
 const FILE: &str = "created.json";
 const LIMIT: FileLimit = FileLimit { kind: "this list", bytes: 16 << 20, streams: false };
-/// A group can be deleted only when the sessions of its dead members have expired.
+/// A group can be deleted only when the sessions of its dead members have expired. Waits for a quota do not count.
 const CLEAN_MAX: Duration = Duration::from_secs(120);
+
+/// Kafka refuses a request that makes more than 10 000 metadata records: one for each topic, partition and setting.
+const RECORDS_AT_ONCE: usize = 5_000;
 
 pub(super) type Real = Pausable<RealPlatform>;
 
@@ -131,12 +134,22 @@ impl Created {
             list.topics.extend(workload.topics.iter().map(|name| (name.to_string(), None)));
             list.groups.extend(workload.groups());
         })?;
-        let (outcomes, mut problem) = (admin.create_topics(topics::to_create(workload)).await, None);
+        let (all, mut outcomes, mut problem) = (topics::to_create(workload), BTreeMap::new(), None);
+        let records = all
+            .iter()
+            .zip(&workload.plan.topics)
+            .map(|(new, own)| 1 + own.partitions as usize + new.configs.len());
+        for some in all.chunks((RECORDS_AT_ONCE / records.max().unwrap_or(1)).max(1)) {
+            outcomes.extend(admin.create_topics(some.to_vec()).await);
+            if outcomes.values().any(|outcome| outcome.error().is_some()) {
+                break;
+            }
+        }
         self.update(|list| {
             for (name, outcome) in outcomes {
-                problem = problem
-                    .take()
-                    .or(outcome.error().map(|error| format!("cannot create topic {name}: {error}")));
+                problem = problem.take().or(outcome
+                    .error()
+                    .map(|error| format!("cannot create topic {name}: {}", quota::explained(error))));
                 match outcome {
                     Outcome::Ok(topic) => {
                         _ = list
@@ -155,8 +168,12 @@ impl Created {
     pub(super) async fn delete(&self, admin: &Admin<Real>) -> bool {
         let (mut list, mut may_help) = (self.left(), false);
         let mut note = |what: String, error: ClientError| {
-            may_help |= !error.is_denial() && error != ClientError::Broker(ErrorCode::TopicDeletionDisabled);
-            Some(format!("cannot delete {what}: {error}"))
+            let is_final = matches!(
+                error,
+                ClientError::Broker(ErrorCode::TopicDeletionDisabled | ErrorCode::ThrottlingQuotaExceeded)
+            );
+            may_help |= !error.is_denial() && !is_final;
+            Some(format!("cannot delete {what}: {}", quota::explained(&error)))
         };
         // By its id, so that a topic that somebody else has created under the same name stays.
         let topic = |(name, id): (&String, &Option<String>)| match id.as_ref().and_then(|id| id.parse().ok())
@@ -202,7 +219,7 @@ impl Created {
 
     /// Deletes everything, for as long as that can take. `waiting` is told that it begins, and why it goes on.
     pub(super) async fn delete_all(&self, kafka: &Kafka<Real>, waiting: impl Fn(&str)) {
-        let (admin, clock) = (kafka.admin(), kafka.platform().clock());
+        let (admin, clock) = (quota::admin(kafka), kafka.platform().clock());
         let attempts = async {
             waiting("");
             while self.delete(&admin).await && !self.left().is_clean() {
@@ -210,7 +227,14 @@ impl Created {
                 clock.sleep(Duration::from_secs(1)).await;
             }
         };
-        if let Ok(Err(refusal)) = clock.timeout(CLEAN_MAX, kafka.refusal().unless(attempts)).await {
+        let mut spent = Duration::ZERO;
+        let goes_on = |wait: Option<&str>| {
+            wait.map_or_else(|| spent += quota::TICK, &waiting);
+            spent < CLEAN_MAX
+        };
+        if let Some(Err(refusal)) =
+            quota::watch((kafka, &admin), kafka.refusal().unless(attempts), goes_on).await
+        {
             self.list.borrow_mut().problem = Some(refusal.to_string());
         }
     }

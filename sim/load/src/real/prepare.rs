@@ -7,23 +7,24 @@ use tribunal_engine::client::{Admin, Kafka, block_on};
 use tribunal_engine::config::secrets::shown;
 use tribunal_engine::driver::real::{RealPlatform, seed};
 use tribunal_engine::driver::{Clock as _, Platform as _};
-use tribunal_engine::id::TopicName;
 use tribunal_engine::message::{ConfigResourceType, MetadataBroker};
 use tribunal_engine::rng::Rng;
+use tribunal_results::artifact::Product;
 use tribunal_results::format;
-use tribunal_scenario::plan::Client;
+use tribunal_scenario::plan::{Client, TopicPlan};
 use tribunal_scenario::units::show;
-use tribunal_scenario::{Plan, Scenario};
+use tribunal_scenario::{Diagnostic, Plan, Scenario};
 use tribunal_sim::campaign::search::{Bound, HOLD};
 
-use super::HookFile;
+use super::admission::Obstacle;
 use super::created::Real;
+use super::{HookFile, quota};
 use crate::beside::Observed;
 use crate::client::Pausable;
 use crate::host::Access;
 use crate::value::HEAD_BYTES;
 use crate::workload::{Style, Workload, unsupported};
-use crate::{faults, in_short, size, topics};
+use crate::{faults, in_short, redpanda, size, topics};
 
 const CONNECT_MAX: Duration = Duration::from_secs(15);
 /// Without `--warm-up`, it is a tenth of the load, and at most this.
@@ -72,8 +73,36 @@ impl Cluster {
         Ok(cluster)
     }
 
+    pub(super) fn product(&self) -> Product {
+        Product::of(&self.id)
+    }
+
+    /// For everything that needs a simulation of it.
+    ///
+    /// # Errors
+    /// It is not Kafka. `consequence` says what cannot be done then.
+    pub fn require_kafka(&self, consequence: &str) -> Result<(), String> {
+        match self.product() {
+            Product::Kafka => Ok(()),
+            Product::Redpanda => Err(format!(
+                "cluster {} is Redpanda, which replicates with Raft. Tribunal simulates only Kafka's replication, so {consequence}. \
+                 Measure the cluster with `tribunal bench --bootstrap` instead",
+                tribunal_scenario::one_line(&self.id)
+            )),
+        }
+    }
+
+    /// Whether a warning about a scenario is true of this cluster.
+    #[must_use]
+    pub fn is_concerned_by(&self, warning: &Diagnostic) -> bool {
+        self.product() == Product::Kafka || !redpanda::is_only_for_kafka(warning)
+    }
+
     /// What a simulation of it needs.
     pub(super) fn observed(&self) -> Observed {
+        if self.product() != Product::Kafka {
+            return Observed::default();
+        }
         let is_local = |broker: &MetadataBroker| {
             let host = &*broker.endpoint.host;
             host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback())
@@ -112,6 +141,8 @@ pub struct Options {
     pub variants: Vec<usize>,
     /// The one that is left out if the cluster refuses its topics.
     pub optional: Option<usize>,
+    /// The topic settings of a generated scenario that the user did not ask for. The cluster may refuse them.
+    pub chosen: Vec<&'static str>,
     /// Runs of each.
     pub repeat: u64,
     /// The time in which records are verified, but not timed.
@@ -132,6 +163,8 @@ pub struct Options {
     pub keep: bool,
     /// Where the scenario differs from its file.
     pub notes: Vec<String>,
+    /// What its files have that is not understood.
+    pub warnings: Vec<String>,
 }
 
 /// A measurement that can start.
@@ -143,10 +176,13 @@ pub struct Prepared {
     pub id: String,
     /// The commands of the hooks that can run.
     hooks: BTreeSet<String>,
+    /// The topic settings that `bench` chose and the cluster refuses.
+    pub(super) left_out: Vec<&'static str>,
 }
 
 impl Prepared {
     /// Checks a scenario against a cluster, and writes nothing. `is_written` is false for a scenario that was generated.
+    /// `waiting` is told each second while a quota holds up the check.
     ///
     /// # Errors
     /// Why it cannot run there.
@@ -155,26 +191,40 @@ impl Prepared {
         mut scenario: Scenario,
         mut options: Options,
         is_written: bool,
+        waiting: impl Fn(&str),
     ) -> Result<Prepared, String> {
         let injects = matches!(options.faults, Faults::Injected(_));
         if !injects && scenario.variants.iter().any(|plan| !plan.faults.is_empty()) {
             options.notes.push("The faults of the scenario are not injected.".to_owned());
             without_faults(&mut scenario);
         }
+        if cluster.product() == Product::Redpanda {
+            options.notes.push(
+                "The cluster is Redpanda, so verdicts follow its guarantees, and the load is not simulated."
+                    .to_owned(),
+            );
+        }
         let id = format!("{:08x}", seed() >> 32);
-        let mut prepared = Prepared { cluster, scenario, options, id, hooks: BTreeSet::new() };
+        let mut prepared =
+            Prepared { cluster, scenario, options, id, hooks: BTreeSet::new(), left_out: Vec::new() };
         prepared.check_variants()?;
         block_on(async {
             let kafka = prepared.cluster.kafka();
-            let admin = kafka.admin();
+            let (admin, mut accepted) = (quota::admin(&kafka), Vec::new());
             for variant in prepared.options.variants.clone() {
                 let plan = prepared.scenario.variants[variant].clone();
                 prepared.check_faults(&admin, &plan).await?;
-                match prepared.check_topics(&admin, plan).await {
-                    Err(_) if prepared.options.optional == Some(variant) => {
+                let check = prepared.check_topics(&admin, variant, &mut accepted);
+                let checked = quota::watch((&kafka, &admin), check, |wait| {
+                    wait.into_iter().for_each(&waiting);
+                    true
+                });
+                match checked.await.and_then(Result::err) {
+                    Some(Obstacle::Refused(_)) if prepared.options.optional == Some(variant) => {
                         prepared.options.variants.retain(|other| *other != variant);
                     }
-                    checked => checked?,
+                    Some(Obstacle::Refused(why) | Obstacle::Other(why)) => return Err(why),
+                    None => {}
                 }
             }
             if is_written {
@@ -199,7 +249,10 @@ impl Prepared {
         } else {
             warm_up
         };
-        Workload::new(plan, self.options.style, warm_up, &format!("{}-{number}", self.prefix()))
+        let mut workload =
+            Workload::new(plan, self.options.style.clone(), warm_up, &format!("{}-{number}", self.prefix()));
+        workload.left_out.clone_from(&self.left_out);
+        workload
     }
 
     pub(super) fn is_watching(&self) -> bool {
@@ -221,24 +274,34 @@ impl Prepared {
         if self.options.bound.as_ref().is_some_and(|bound| !self.plans().all(|plan| bound.fits(plan))) {
             return Err(format!("{file} has no client whose latency the bound of --find-rate is about"));
         }
+        let is_redpanda = self.cluster.product() == Product::Redpanda;
         let applied = |plan: &'_ Plan| {
+            let effective = |topic: &TopicPlan| {
+                let mut settings = topic.properties.clone();
+                settings.retain(|name, _| !is_redpanda || !redpanda::IGNORED.contains(&name.as_str()));
+                settings
+            };
             let topics: Vec<_> = plan
                 .topics
                 .iter()
-                .map(|it| (it.partitions, it.replication, it.replicas.clone(), it.properties.clone()))
+                .map(|it| (it.partitions, it.replication, it.replicas.clone(), effective(it)))
                 .collect();
             (topics, plan.producers.clone(), plan.consumers.clone(), plan.faults.clone())
         };
         let all: Vec<_> = self.plans().map(|plan| (&plan.label, applied(plan))).collect();
         for (place, (label, one)) in all.iter().enumerate() {
             if let Some((other, _)) = all[..place].iter().find(|(_, other)| other == one) {
+                let ignored = if is_redpanda { " in settings that Redpanda ignores," } else { "" };
                 return Err(format!(
-                    "the variants `{other}` and `{label}` would be the same run: they differ only in [cluster], or in faults that are \
+                    "the variants `{other}` and `{label}` would be the same run: they differ only in [cluster],{ignored} or in faults that are \
                      not injected. Choose one with --variant"
                 ));
             }
         }
-        if self.plans().flat_map(|plan| &plan.producers).any(|table| table.value_size.min < HEAD_BYTES as u64)
+        let smallest = self.plans().flat_map(|plan| &plan.producers).map(|table| table.value_size.min);
+        if smallest
+            .chain(self.options.style.sizes.iter().flat_map(crate::Sizes::all))
+            .any(|size| size < HEAD_BYTES as u64)
         {
             self.options.notes.push(format!(
                 "Values have at least {HEAD_BYTES} bytes, for their id and their scheduled time."
@@ -281,6 +344,12 @@ impl Prepared {
                 "a fault names rack {rack}, but no broker of this cluster has that broker.rack"
             ));
         }
+        if needs.isr && self.cluster.product() == Product::Redpanda {
+            return Err(format!(
+                "a fault depends on `isr`, but {}. Name the leader or its followers instead",
+                redpanda::HAS_NO_ISR
+            ));
+        }
         if needs.quorum {
             let codes = admin.describe_quorum().await.into_result().map(|it| {
                 it.partitions.iter().map(|one| one.error).chain([it.error]).find(|code| code.is_error())
@@ -295,42 +364,6 @@ impl Prepared {
         }
         self.options.notes.extend(needs.notes);
         Ok(())
-    }
-
-    /// Has the cluster check the topics, which also shows whether they may be created.
-    async fn check_topics(&self, admin: &Admin<Real>, plan: Plan) -> Result<(), String> {
-        let brokers = self.cluster.brokers.len();
-        if let Some(topic) = plan.topics.iter().find(|topic| topic.replication as usize > brokers) {
-            let alive = format::plural(brokers as u64, "broker");
-            return Err(format!(
-                "topic {} has a replication factor of {}, but the cluster has {alive}",
-                topic.name, topic.replication
-            ));
-        }
-        let workload = self.workload(plan, 999);
-        workload
-            .topics
-            .iter()
-            .try_for_each(|name| TopicName::check(name.as_str()))
-            .map_err(|problem| format!("--prefix gives an invalid topic name: {problem}"))?;
-        let checked = admin.validate_topics(topics::to_create(&workload)).await.into_result();
-        match checked
-            .map_err(|error| format!("the cluster cannot check the topics: {error}"))?
-            .into_iter()
-            .find(|topic| topic.error.is_error())
-        {
-            Some(topic) if topic.error.is_denial() => Err(format!(
-                "this user may not create topics that begin with {}: {}. Add a prefixed ACL, or pass --prefix",
-                self.options.prefix, topic.error
-            )),
-            Some(topic) => Err(format!(
-                "the cluster refuses topic {}: {}: {}",
-                topic.name,
-                topic.error,
-                topic.error_message.unwrap_or_default()
-            )),
-            None => Ok(()),
-        }
     }
 
     /// `[cluster]` is not applied.
@@ -356,6 +389,9 @@ impl Prepared {
                 differences.extend(match value {
                     Some(value) => (value != wanted)
                         .then(|| format!("{name} is {}, not {}", shown(name, value), shown(name, wanted))),
+                    None if real.as_ref().is_some_and(|all| all.iter().all(|entry| entry.name != *name)) => {
+                        Some(format!("it has no setting {name}"))
+                    }
                     None => Some(format!("{name} cannot be read")),
                 });
             }
@@ -470,6 +506,7 @@ impl Prepared {
                 .to_owned(),
         ));
         lines.extend(options.notes.iter().map(|note| ("note", note.clone())));
+        lines.extend(options.warnings.iter().map(|warning| ("warning", warning.clone())));
         lines
     }
 }

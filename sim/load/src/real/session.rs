@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use futures_util::FutureExt as _;
-use tribunal_engine::client::{Admin, block_on};
+use tribunal_engine::client::{Admin, Kafka, block_on};
 use tribunal_engine::driver::real::{RealPlatform, raise_file_limit};
 use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_results::artifact::{Bench, Limit, RateSearch, RateStep, RunArtifact};
@@ -20,7 +20,7 @@ use tribunal_sim::campaign::{Campaign, CampaignOptions, Ended, Gathered, SeedRes
 use super::created::{Created, Leftovers, Real};
 use super::hooks::Runner;
 use super::machine::Machine;
-use super::{Faults, Prepared};
+use super::{Faults, Prepared, quota};
 use crate::beside::{Fired, Observed, RealRun, Sample};
 use crate::board::{Budget, Interrupts};
 use crate::nanos;
@@ -55,6 +55,7 @@ struct Session<'a> {
     interrupts: &'a Interrupts,
     progress: &'a dyn Fn(&Progress),
     machine: Machine,
+    kafka: &'a Kafka<Real>,
     admin: Admin<Real>,
     budget: Arc<Budget>,
     runs: usize,
@@ -90,7 +91,7 @@ impl Prepared {
             cluster_id: self.cluster.id.clone(),
             brokers: self.cluster.brokers.iter().map(|broker| broker.id.0).collect(),
             watched: self.is_watching(),
-            notes: self.options.notes.clone(),
+            notes: [&self.options.notes[..], &self.options.warnings].concat(),
             ..Bench::default()
         };
         let (mut observed, mut unwritten) = (self.cluster.observed(), Vec::new());
@@ -103,7 +104,8 @@ impl Prepared {
                 interrupts,
                 progress,
                 machine: Machine { platform: RealPlatform::of_client(), threads: self.options.threads },
-                admin: kafka.admin(),
+                kafka: &kafka,
+                admin: quota::admin(&kafka),
                 budget: Arc::new(Budget::new(self.options.max_bytes)),
                 runs: 0,
                 gathered: Gathered::new(&options),
@@ -198,13 +200,28 @@ impl Session<'_> {
 
     async fn run(&mut self, plan: Plan, seed: u64, grace: Duration, name: &str) -> Result<Run, String> {
         let (prepared, options) = (self.prepared, &self.prepared.options);
-        // What remains is tried again at the end.
-        if !options.keep && self.runs > 0 {
-            self.created.delete(&self.admin).await;
-        }
         self.runs += 1;
         let workload = Arc::new(prepared.workload(plan, self.runs));
-        self.created.create(&self.admin, &workload).await?;
+        let replace = async {
+            // What remains is tried again at the end.
+            if !options.keep && self.runs > 1 {
+                self.created.delete(&self.admin).await;
+            }
+            self.created.create(&self.admin, &workload).await
+        };
+        // No request is under way during a wait, so the cleanup finds every topic that was created.
+        let goes_on = |wait: Option<&str>| {
+            wait.is_none_or(|text| {
+                (self.progress)(&Progress {
+                    run: text.to_owned(),
+                    phase: "creating topics",
+                    ..Progress::default()
+                });
+                self.interrupts.count() == 0
+            })
+        };
+        let replaced = quota::watch((self.kafka, &self.admin), replace, goes_on).await;
+        replaced.ok_or("it was interrupted while it waited for the cluster's quota")??;
         let file = if let Faults::Injected(file) = &options.faults { file.as_ref() } else { None };
         let setup = Setup {
             workload,
@@ -225,7 +242,13 @@ impl Session<'_> {
         let (judgement, plan) = (Judgement::of(run), &run.workload.plan);
         let (end, firings) = (judgement.end(&self.prepared.scenario, place), firings(run));
         let sample = Sample::of(plan, &end, &firings).filter(|_| run.stopped.is_none());
-        self.real_runs.extend(sample.map(|sample| RealRun { variant, plan: plan.clone(), firings, sample }));
+        self.real_runs.extend(sample.map(|sample| RealRun {
+            variant,
+            plan: plan.clone(),
+            settings: run.settings.clone(),
+            firings,
+            sample,
+        }));
         self.gathered.add(Ended { run: number, end });
         self.extras.bench.runs.push(judgement.bench_run());
         self.extras.idle_faults.extend(judgement.idle_faults());

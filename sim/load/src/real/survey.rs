@@ -11,8 +11,9 @@ impl Cluster {
     /// Reads it, and watches its offsets for `time`. Nothing is written, and no record is fetched.
     ///
     /// # Errors
-    /// It shows no topic, or more than a scenario can hold.
+    /// It is not Kafka, or it shows no topic, or more than a scenario can hold.
     pub fn survey(&self, time: Duration, is_chosen: Choice<'_>) -> Result<Survey, String> {
+        self.require_kafka("it cannot be copied into a scenario")?;
         block_on(async { survey::read(&self.kafka(), time, is_chosen).await })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::message::{ConfigEntry, ConfigSource};
 use tribunal_results::artifact::{
-    self, Assumption, Bench, ExpectationStatus, NotTested, Outcome, RunArtifact, Setting, Subject,
+    self, Assumption, Bench, ExpectationStatus, NotTested, Outcome, Product, RunArtifact, Setting, Subject,
 };
 use tribunal_results::{Cause, Word, headline};
 use tribunal_scenario::expect::Claim;
@@ -52,11 +52,12 @@ pub(crate) fn artifact(
         (Vec::new(), String::new(), String::new(), "real".to_owned());
     run.protocol_variant = "safe".to_owned();
     artifact.assumptions.retain(|one| !matches!(one, Assumption::Replication { .. }));
-    artifact.coverage.retain(|one| {
-        Seen::NAMED
-            .iter()
-            .any(|(seen, what)| *what == one.what && matches!(seen, Seen::LeaderChanges | Seen::IsrChanges))
-    });
+    let is_observed = |seen: Seen| {
+        seen == Seen::LeaderChanges || seen == Seen::IsrChanges && bench.product() == Product::Kafka
+    };
+    artifact
+        .coverage
+        .retain(|one| Seen::NAMED.iter().any(|(seen, what)| *what == one.what && is_observed(*seen)));
     artifact.scenario.marks.retain(|mark| !mark.causes.is_empty());
     for item in &mut artifact.not_tested {
         if let [Cause::Fault { name }] = &item.causes[..] {

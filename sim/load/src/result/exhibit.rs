@@ -95,6 +95,7 @@ impl Judgement<'_> {
         all.into_iter().map(outage).collect()
     }
 
+    /// A track is drawn against `min.insync.replicas`, so a topic for which that is not known has none.
     fn isr_tracks(&self) -> Vec<IsrTrack> {
         let mut all: Vec<_> = self.run.view.partitions.iter().collect();
         all.sort_by_key(|(_, seen)| std::cmp::Reverse(seen.isrs.len()));
@@ -102,11 +103,13 @@ impl Judgement<'_> {
             at_ns: self.run.ns(*at),
             members: isr.iter().map(|id| id.0).collect(),
         };
-        let tracks = all.into_iter().take(ISR_TRACKS_MAX).map(|(place, seen)| IsrTrack {
-            partition: self.run.workload.in_scenario(*place).to_string(),
-            replicas: seen.replicas.len() as u32,
-            min_insync_replicas: self.run.settings[place.0].min_insync_replicas.unwrap_or(1) as u32,
-            steps: seen.isrs.iter().map(step).collect(),
+        let tracks = all.into_iter().take(ISR_TRACKS_MAX).filter_map(|(place, seen)| {
+            Some(IsrTrack {
+                partition: self.run.workload.in_scenario(*place).to_string(),
+                replicas: seen.replicas.len() as u32,
+                min_insync_replicas: self.run.settings[place.0].min_insync_replicas? as u32,
+                steps: seen.isrs.iter().map(step).collect(),
+            })
         });
         tracks.collect()
     }

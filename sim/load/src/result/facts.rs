@@ -1,6 +1,7 @@
 //! The conditions among a scenario's expectations, answered from a measurement.
 
 use tribunal_engine::time::Duration;
+use tribunal_results::artifact::Product;
 use tribunal_results::format;
 use tribunal_scenario::Guarantee;
 use tribunal_scenario::expr::{Expr, Facts, MaxOf, Metric, Quantity, Value, Window};
@@ -10,6 +11,7 @@ use tribunal_sim::judge::summary::ClaimAnswer;
 
 use super::Judgement;
 use crate::client::Series;
+use crate::redpanda;
 
 /// Whether a measurement has a quantity.
 fn is_measured(quantity: &Quantity) -> bool {
@@ -46,6 +48,9 @@ impl Judgement<'_> {
         let run = self.run;
         if !is_measured(quantity) {
             return holds.is_none().then(|| format!("`{quantity}` cannot be observed on a real cluster"));
+        }
+        if matches!(quantity, Quantity::Isr(_)) && run.view.product == Product::Redpanda {
+            return Some(redpanda::HAS_NO_ISR.to_owned());
         }
         if run.is_interrupted || run.stopped.is_some() {
             return Some("the load stopped early".to_owned());
@@ -158,7 +163,9 @@ impl Facts for Judgement<'_> {
             Quantity::Consumed => self.counts.consumed,
             Quantity::RecordsPerSecond => per_second(Throughput::records_per_second),
             Quantity::BytesPerSecond => per_second(Throughput::bytes_per_second),
-            Quantity::Isr(partition) => seen(partition)?.isr().len() as u64,
+            Quantity::Isr(partition) if run.view.product == Product::Kafka => {
+                seen(partition)?.isr().len() as u64
+            }
             Quantity::Epoch(partition) => seen(partition)?.epoch.try_into().ok()?,
             Quantity::Lag(name) => self
                 .violations(Guarantee::Recovers)

@@ -71,15 +71,16 @@ impl<P: Platform> Director<'_, P> {
         let workload = &self.setup.workload;
         // A broker that has not heard of a new topic yet cannot describe it.
         for _ in 0..4 {
-            let described = topics::describe(
+            let described = topics::responses(
                 &self.admin,
                 ConfigResourceType::Topic,
                 workload.topics.iter().map(ToString::to_string),
             );
             let mut described = self.clock().timeout(PATIENCE, described).await.unwrap_or_default();
-            let is_complete = described.len() == workload.topics.len();
+            let is_complete =
+                described.values().filter(|one| !one.error.is_error()).count() == workload.topics.len();
             for (known, name) in self.settings.borrow_mut().iter_mut().zip(&workload.topics) {
-                known.take(described.remove(name.as_str()).unwrap_or_default());
+                described.remove(name.as_str()).into_iter().for_each(|response| known.take(response));
             }
             if is_complete {
                 return;

@@ -239,6 +239,12 @@ async fn topic_settings<P: Platform>(asker: &Asker<'_, P>, has_defaults: bool, s
         unread,
     );
     survey.assumed.splice(..0, first);
+    for setting in [topics::MIN_INSYNC, topics::UNCLEAN] {
+        let lacking =
+            described.iter().filter(|(_, entries)| entries.iter().all(|entry| entry.name != setting));
+        let sentence = format!("Kafka's {setting} for {{}}, although the cluster has no such setting");
+        say(&mut survey.assumed, &sentence, lacking.map(|(name, _)| name));
+    }
     let is_own =
         |source| source == ConfigSource::DynamicTopic || !has_defaults && source != ConfigSource::Default;
     for topic in &mut survey.topics {

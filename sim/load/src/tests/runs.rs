@@ -58,7 +58,7 @@ impl Hooks for Calls {
 }
 
 /// Ten seconds of load on one partition. `rest` continues the producer's table.
-fn scenario(cluster: &str, rest: &str) -> String {
+pub(super) fn scenario(cluster: &str, rest: &str) -> String {
     format!(
         "format = 1\nname = \"test\"\n[run]\nduration = \"10s\"\n\
          [cluster]\nbrokers = 3\nlatency = \"2ms..6ms\"\nconfig = {{ \"broker.session.timeout.ms\" = 3000 }}\n{cluster}\n\
@@ -69,7 +69,7 @@ fn scenario(cluster: &str, rest: &str) -> String {
 
 const GROUP: &str = "[consumer.billing]\ntopics = [\"orders\"]\nmembers = 1\n\
                      config = { \"auto.offset.reset\" = \"earliest\", \"session.timeout.ms\" = 6000 }\n";
-const LEADER_DIES: &str =
+pub(super) const LEADER_DIES: &str =
     "[fault.dies]\nat = \"2s\"\naction = \"crash\"\ntarget = \"leader(orders/0)\"\nfor = \"5s\"\n";
 
 /// `really` gives the node that a hook acts on, if any. Every hook succeeds.
@@ -120,16 +120,16 @@ fn play(text: &str, seed: u64, budget: u64, really: fn(Edge, NodeId) -> Option<N
     result.take().expect("the run ends").unwrap()
 }
 
-fn measured(text: &str, seed: u64) -> Run {
+pub(super) fn measured(text: &str, seed: u64) -> Run {
     play(text, seed, u64::MAX, |_, node| Some(node))
 }
 
-fn verdict(run: &Run, guarantee: Guarantee) -> (Verdict, u64) {
+pub(super) fn verdict(run: &Run, guarantee: Guarantee) -> (Verdict, u64) {
     let judged = Judgement::of(run).verdicts.into_iter().find(|it| it.guarantee == guarantee).unwrap();
     (judged.verdict, judged.violated)
 }
 
-fn is_allowed_by(verdict: &Verdict, setting: &str) -> bool {
+pub(super) fn is_allowed_by(verdict: &Verdict, setting: &str) -> bool {
     matches!(verdict, Verdict::Allowed(by) if by.sentence.contains(setting))
 }
 

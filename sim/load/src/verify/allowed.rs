@@ -9,11 +9,16 @@
 //! | reordering | | that producer restarted |
 //! | skipped or unprocessed record | `auto.offset.reset` | a position was reset |
 //! | unprocessed record | commits before processing | a member stopped, or lost partitions |
-//! | any | unclean election, a minimum ISR of 1, or one replica | the leader changed |
+//! | any, on Kafka | unclean election, a minimum ISR of 1, or one replica | the leader changed |
+//! | any, on Redpanda | write caching | the leader changed |
+//!
+//! Without write caching, Redpanda acknowledges a record with `acks=all` when it is on the disks of a majority of the replicas. So
+//! neither a single replica nor a power loss excuses its loss.
 
 use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
+use tribunal_results::artifact::Product;
 use tribunal_results::{Cause, format};
 use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::{Commit, restarted_with};
@@ -22,6 +27,7 @@ use tribunal_sim::checker::AllowedBy;
 
 use super::{Case, Evidence, Kind};
 use crate::nanos;
+use crate::topics::{MIN_INSYNC, REPLICATION, Reply, UNCLEAN, WRITE_CACHING};
 
 pub(super) enum Ruling {
     Allowed(AllowedBy),
@@ -59,15 +65,28 @@ impl Evidence<'_> {
     /// The setting of a topic with which a leader change can lose committed records.
     pub(super) fn weakness(&self, topic: usize) -> Option<Cause> {
         let settings = &self.settings[topic];
-        if self.workload.plan.topics[topic].replication == 1 {
-            Some(Cause::setting("replication.factor", 1))
+        if self.view.product == Product::Redpanda {
+            settings.caches_writes.then(|| Cause::setting(WRITE_CACHING, true))
+        } else if self.workload.plan.topics[topic].replication == 1 {
+            Some(Cause::setting(REPLICATION, 1))
         } else if settings.elects_unclean == Some(true) {
-            Some(Cause::setting("unclean.leader.election.enable", true))
+            Some(Cause::setting(UNCLEAN, true))
         } else {
             settings
                 .min_insync_replicas
                 .filter(|least| *least <= 1)
-                .map(|least| Cause::setting("min.insync.replicas", least))
+                .map(|least| Cause::setting(MIN_INSYNC, least))
+        }
+    }
+
+    /// A setting of a topic that decides its [`Evidence::weakness`], and whose value is not known.
+    fn unknown_setting(&self, topic: usize) -> Option<&'static str> {
+        let settings = &self.settings[topic];
+        match self.view.product {
+            Product::Kafka if settings.min_insync_replicas.is_none() => Some(MIN_INSYNC),
+            Product::Kafka => settings.elects_unclean.is_none().then_some(UNCLEAN),
+            // A release that does not list this setting has no write caching.
+            Product::Redpanda => (settings.reply != Reply::Listed).then_some(WRITE_CACHING),
         }
     }
 
@@ -101,7 +120,14 @@ impl Evidence<'_> {
         if let Some((setting, event)) = self.weakness(case.place.0).zip(election(since)) {
             return allowed(vec![setting], &event);
         }
-        if let Some((fault, action)) = self.faults.iter().find(|(_, action)| destroys_data(action)) {
+        let unknown = self.unknown_setting(case.place.0);
+        let is_on_disk = self.view.product == Product::Redpanda
+            && unknown.is_none()
+            && !settings.caches_writes
+            && configs.iter().all(|config| config.acks == Acks::All);
+        let may_destroy =
+            |action: &Action| destroys_data(action) && !(is_on_disk && *action == Action::PowerLoss);
+        if let Some((fault, action)) = self.faults.iter().find(|(_, action)| may_destroy(action)) {
             return Ruling::Undecided(format!(
                 "clients cannot see what fault {fault} ({}) destroyed",
                 action.name()
@@ -110,12 +136,11 @@ impl Evidence<'_> {
         if self.view.partitions.get(&case.place).is_none_or(|seen| seen.epoch < 0) {
             return Ruling::Undecided(format!("the cluster reports no leader epoch for {partition}"));
         }
-        if election(since).is_some()
-            && (settings.elects_unclean.is_none() || settings.min_insync_replicas.is_none())
-        {
+        if let Some(name) = unknown.filter(|_| election(since).is_some()) {
             return Ruling::Undecided(format!(
-                "the settings of topic {} cannot be read, which needs DESCRIBE_CONFIGS",
-                partition.topic
+                "it is not known what topic {} promises when a leader changes, because {}",
+                partition.topic,
+                settings.why_unknown(name)
             ));
         }
         match case.kind {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
+use tribunal_results::artifact::Product;
 use tribunal_results::{Cause, format};
 use tribunal_scenario::Guarantee;
 use tribunal_scenario::plan::Commit;
@@ -13,7 +14,7 @@ use tribunal_sim::judge::summary::{EXAMPLES_MAX, Judged};
 
 use super::allowed::Ruling;
 use super::{Case, Evidence, Findings, Kind, Violations};
-use crate::nanos;
+use crate::{nanos, redpanda};
 
 /// The guarantees that clients can observe, each with what is counted and how it is checked.
 const OBSERVED: [(Guarantee, &str, &str); 7] = [
@@ -101,6 +102,8 @@ impl Evidence<'_> {
         let doubt = doubt.map(|(count, why)| format!("{why}; {what}: {}", format::plural(count, "record")));
         let doubt = doubt.or_else(|| self.gap(findings, guarantee));
         let mut reasons: Vec<Option<AllowedBy>> = reasons.into_values().map(Some).collect();
+        let is_hidden = guarantee == Guarantee::Recovers && self.view.product == Product::Redpanda;
+        let untested = untested.or(is_hidden.then_some(redpanda::HAS_NO_ISR));
         let verdict = match (doubt.or_else(|| self.unread()), untested) {
             _ if !broken.is_empty() => Verdict::Broken,
             (doubt, _) if !reasons.is_empty() => {
@@ -165,9 +168,11 @@ impl Evidence<'_> {
                 })?;
                 let (partition, settle) =
                     (self.workload.in_scenario(*place), format::time(self.workload.settle()));
-                Some(format!(
-                    "broker {absent} was not back in the ISR of {partition} {settle} after the load"
-                ))
+                let role = match self.view.product {
+                    Product::Kafka => "in the ISR",
+                    Product::Redpanda => "as a replica",
+                };
+                Some(format!("broker {absent} was not back {role} of {partition} {settle} after the load"))
             }
             _ => None,
         }

@@ -26,6 +26,32 @@ pub struct Bench {
     pub bytes: u64,
 }
 
+impl Bench {
+    /// What the cluster runs.
+    #[must_use]
+    pub fn product(&self) -> Product {
+        Product::of(&self.cluster_id)
+    }
+}
+
+/// What a real cluster runs, which decides what it promises.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Product {
+    /// Apache Kafka, and every server that does not identify itself as something else.
+    #[default]
+    Kafka,
+    /// It replicates with Raft, and has no ISR.
+    Redpanda,
+}
+
+impl Product {
+    /// Redpanda begins the id of a cluster with its name, so that clients can recognize it.
+    #[must_use]
+    pub fn of(cluster_id: &str) -> Product {
+        if cluster_id.starts_with("redpanda.") { Product::Redpanda } else { Product::Kafka }
+    }
+}
+
 /// One run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BenchRun {

@@ -35,7 +35,7 @@ use std::fmt;
 
 pub use alerts::{AlertFinding, AlertRule, AlertTrial, FindingKind, FiredAlert, RuleStatus};
 pub use assumption::Assumption;
-pub use bench::{Bench, BenchLatency, BenchRun, HookRun, LeaderChange, Limit, RateSearch, RateStep};
+pub use bench::{Bench, BenchLatency, BenchRun, HookRun, LeaderChange, Limit, Product, RateSearch, RateStep};
 pub use beside::{Beside, BesideFigure, Unit};
 pub use configuration::{Coverage, NotTested, Setting, Warning};
 pub use connector::{CapturePoint, CaptureTrack, ConnectorFigures};

@@ -14,8 +14,8 @@ use std::fmt;
 use rule::{Finding, Rank, Scope};
 
 use crate::artifact::{
-    Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LeastSearch, Outcome, RunArtifact, Subject,
-    Variant,
+    Bench, Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LeastSearch, Outcome, Product,
+    RunArtifact, Subject, Variant,
 };
 use crate::comparison::{Answer, Comparison, compare};
 use crate::sends::{failed_of, failures};
@@ -353,10 +353,15 @@ fn held(artifact: &RunArtifact) -> String {
     let luck =
         verdicts().find_map(|verdict| verdict.luck.as_ref().filter(|_| verdict.guarantee == FIRST_QUESTION));
     if let Some(setting) = luck {
+        let required = match artifact.bench.as_ref().map(Bench::product).unwrap_or_default() {
+            Product::Kafka => {
+                "acks=all, min.insync.replicas=2 with a replication factor of at least 2, and \
+                 unclean.leader.election.enable=false"
+            }
+            Product::Redpanda => "acks=all and write.caching=false",
+        };
         text.push_str(&format!(
-            " No record was lost here, but {setting} does not guarantee this. The guarantee requires \
-             acks=all, min.insync.replicas=2 with a replication factor of at least 2, and \
-             unclean.leader.election.enable=false."
+            " No record was lost here, but {setting} does not guarantee this. The guarantee requires {required}."
         ));
     }
     text

@@ -53,9 +53,16 @@ fn of_real_programs() -> impl IntoIterator<Item = Limit> {
         limit("Size of the beginning, and of the end, of a log of `try`", &size(tribunal_try::LOG_BYTES_MAX)),
         limit("Records that one fault of `try` or of the control port sends", &faults::BURST_MAX),
         limit("Partitions that such a fault gives a topic", &faults::PARTITIONS_MAX),
-        limit("Topics of an OpenMessaging workload of `bench`", &tribunal_load::generated::TOPICS_MAX),
+        limit(
+            "Topics of an OpenMessaging workload of `bench`, and subscriptions of all its topics",
+            &tribunal_load::generated::TOPICS_MAX,
+        ),
         limit("Size of its workload, driver and hooks files", &FileLimit::SETTINGS.size()),
         limit("Runs of each variant in `bench`", &super::bench::REPEAT_MAX),
+        limit(
+            "Time for which a request of `bench` waits for `controller_mutation_rate`",
+            &show(tribunal_load::real::QUOTA_WAIT_MAX),
+        ),
         limit("Connections to the control port; further ones wait", &http::CONNECTIONS_MAX),
         limit("Size of the headers of a request to the control port", &size(http::HEAD_BYTES_MAX)),
         limit("Size of its body", &size(http::BODY_BYTES_MAX)),

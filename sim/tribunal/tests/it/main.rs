@@ -20,6 +20,7 @@ mod names;
 mod output;
 mod ports;
 mod programs;
+mod real_clusters;
 mod regressions;
 mod replay;
 mod scale;

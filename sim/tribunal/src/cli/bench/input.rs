@@ -7,11 +7,11 @@ use std::time::Duration;
 use tribunal_load::beside::calibrate;
 use tribunal_load::generated::{self, Driver, Generated, Overrides};
 use tribunal_load::real::{Cluster, Faults, HookFile, Options, Prepared};
-use tribunal_load::{Access, set_duration};
+use tribunal_load::{Access, Progress, set_duration};
 use tribunal_scenario::Diagnostic;
 use tribunal_scenario::units::{self, SizeRange};
 
-use super::Arguments;
+use super::{Arguments, progress};
 use crate::cli::{Streams, access, files, outcome, select, warnings};
 
 /// The length of a step of a search.
@@ -20,7 +20,6 @@ const STEP: Duration = Duration::from_secs(20);
 const BOUND: &str = "p99(produce) < 1s";
 /// Variants are ranked by latency from so many runs on.
 const REPEAT: u64 = 3;
-const PROBE_WARM_UP: Duration = Duration::from_secs(1);
 const RATE_MAX: f64 = 1e9;
 const RECORD_BYTES_MAX: u64 = 64 << 20;
 const DURATION_MAX: Duration = Duration::from_secs(744 * 3_600);
@@ -115,6 +114,9 @@ pub(super) fn prepare(
     let mut notes = Vec::new();
     let cluster =
         Cluster::connect(access(arguments, &driver.security, &mut notes)?).map_err(io::Error::other)?;
+    if arguments.calibrate.is_some() || arguments.profile.is_some() {
+        cluster.require_kafka("--calibrate and --profile do not apply").map_err(io::Error::other)?;
+    }
     let overrides = Overrides {
         rate: arguments.rate.and_then(|rate| rate.0),
         duration: arguments.duration,
@@ -128,14 +130,7 @@ pub(super) fn prepare(
             generated::open_messaging(file, &driver, brokers, overrides).map_err(io::Error::other)?,
         ),
         None if is_written => (String::new(), Generated::default()),
-        None if calibrates => (
-            "calibration".to_owned(),
-            Generated {
-                text: calibrate::probes(brokers),
-                warm_up: Some(PROBE_WARM_UP),
-                ..Generated::default()
-            },
-        ),
+        None if calibrates => ("calibration".to_owned(), calibrate::probes(brokers)),
         None => ("standard-load".to_owned(), generated::standard(brokers, arguments.watch, overrides)),
     };
     let loaded = written.map_or_else(|| tribunal_scenario::parse(&name, &generated.text), Ok);
@@ -165,7 +160,8 @@ pub(super) fn prepare(
         .map_err(|problem| io::Error::other(problem.to_string()))?;
     notes.extend(generated.notes);
     // Those of a generated scenario are about its simulation, and have no lines that the user knows.
-    let problems = if is_written { problems } else { Vec::new() };
+    let problems: Vec<_> =
+        problems.into_iter().filter(|one| is_written && cluster.is_concerned_by(one)).collect();
     write!(streams.err, "{}", warnings::in_short(&scenario, &problems, streams.err_style))?;
     let options = Options {
         repeat: if bound.is_some() {
@@ -185,12 +181,19 @@ pub(super) fn prepare(
             () => Faults::Injected(hooks),
         },
         optional: calibrates.then_some(calibrate::OPTIONAL),
+        chosen: generated.chosen,
         bound,
         prefix: arguments.prefix.clone(),
         max_bytes: arguments.max_bytes,
         threads: arguments.threads.map_or_else(outcome::cores, NonZeroUsize::get),
         keep: arguments.keep,
         notes,
+        warnings: generated.warnings,
     };
-    Ok(Some((Prepared::new(cluster, scenario, options, is_written).map_err(io::Error::other)?, problems)))
+    let shown = progress::Shown::new(streams.err_style.terminal);
+    let prepared = Prepared::new(cluster, scenario, options, is_written, |why| {
+        shown.show(&Progress { run: why.to_owned(), phase: "checking topics", ..Progress::default() });
+    });
+    shown.finish();
+    Ok(Some((prepared.map_err(io::Error::other)?, problems)))
 }

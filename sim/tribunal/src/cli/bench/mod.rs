@@ -15,6 +15,7 @@ pub(super) use text::{rates, sections};
 use tribunal_load::beside::{Hardware, Simulator};
 use tribunal_load::real::{self, Cluster, Leftovers, Measured, Prepared};
 use tribunal_load::{Bound, Interrupts};
+use tribunal_results::artifact::Product;
 use tribunal_results::format;
 use tribunal_sim::campaign::verdict::{self, Exit};
 use tribunal_sim::judge::exhibit::quoted;
@@ -177,7 +178,9 @@ fn measure(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit>
             return calibrate::conclude(file, simulator, artifact, streams);
         }
         let simulates = !arguments.no_simulation && !arguments.watch && interrupts.count() == 0;
-        if let Some(bench) = artifact.bench.as_mut().filter(|_| simulates) {
+        if let Some(bench) =
+            artifact.bench.as_mut().filter(|bench| simulates && bench.product() == Product::Kafka)
+        {
             writeln!(streams.err, "Simulating the same load. Ctrl-C or --no-simulation skips that.")?;
             bench.beside = simulator.beside(&hardware.unwrap_or_default());
         }
