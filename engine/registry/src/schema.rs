@@ -1,17 +1,17 @@
 //! A schema in any of the three formats, and how it is read from files.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Read;
-use std::path::{Component, Path};
+use std::path::Path;
 use std::sync::Arc;
 
 use prost_reflect::{FileDescriptor, MessageDescriptor};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use crate::avro::Avro;
-use crate::{MAX_REFERENCES, MAX_SCHEMA_BYTES, protobuf};
+use crate::beside::{Neighbours, read_imports, read_text};
+use crate::json::Json;
+use crate::walk::{Budget, Mismatch};
+use crate::{MAX_SCHEMA_BYTES, protobuf};
 
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "UPPERCASE")]
@@ -27,7 +27,7 @@ pub(crate) enum Format {
 pub(crate) enum Parsed {
     Avro(Avro),
     Protobuf(FileDescriptor),
-    Json(Value),
+    Json(Json),
     /// A descriptor that protox cannot compile, such as one of an edition. Clients can share it, but nothing is decoded.
     Opaque(String),
 }
@@ -39,23 +39,35 @@ impl Parsed {
         imports: BTreeMap<String, String>,
     ) -> Result<Parsed, String> {
         match format {
-            Format::Avro => Avro::parse(text, imports.values()).map(Parsed::Avro),
-            Format::Json => match serde_json::from_str(text).map_err(|error| error.to_string())? {
-                schema @ (Value::Object(_) | Value::Bool(_)) => Ok(Parsed::Json(schema)),
-                _ => Err("a JSON Schema is an object".to_owned()),
-            },
+            Format::Avro => Avro::parse(text, imports.values(), &mut |_| Ok(None)).map(Parsed::Avro),
+            Format::Json => Json::parse(text, imports).map(Parsed::Json),
             // Confluent's name for a file that has none.
-            Format::Protobuf => match protobuf::compile("default", text, imports) {
+            Format::Protobuf => match protobuf::Files::load("default", text, imports)?.compile() {
                 Err(_) if protobuf::deserialize(text).is_some() => Ok(Parsed::Opaque(text.to_owned())),
                 compiled => compiled.map(Parsed::Protobuf),
             },
         }
     }
 
+    /// Whether this schema can read every record that `writer` can write.
+    pub(crate) fn reads(&self, writer: &Parsed, budget: &mut Budget) -> Result<(), Mismatch> {
+        match (self, writer) {
+            (Parsed::Avro(reader), Parsed::Avro(writer)) => reader.reads(writer, budget),
+            (Parsed::Json(reader), Parsed::Json(writer)) => reader.reads(writer, budget),
+            (Parsed::Protobuf(reader), Parsed::Protobuf(writer)) => protobuf::reads(reader, writer, budget),
+            (Parsed::Protobuf(_) | Parsed::Opaque(_), Parsed::Protobuf(_) | Parsed::Opaque(_)) => {
+                Err(Mismatch::undecided("one of the descriptors does not compile as proto2 or proto3"))
+            }
+            _ => Err(Mismatch::new("the two have different formats")),
+        }
+    }
+
     /// The same for schemas that mean the same.
     pub(crate) fn canonical(&self) -> String {
         match self {
-            Parsed::Avro(Avro { json, .. }) | Parsed::Json(json) => json.to_string(),
+            Parsed::Avro(Avro { normal: json, .. }) | Parsed::Json(Json { schema: json, .. }) => {
+                json.to_string()
+            }
             Parsed::Protobuf(file) => protobuf::print(file),
             Parsed::Opaque(text) => text.clone(),
         }
@@ -75,7 +87,8 @@ pub struct Schema {
 
 impl Schema {
     /// Reads `FILE.avsc`, `FILE.json` (a JSON Schema), `FILE.proto` (its first message) or `FILE.proto#Message`.
-    /// An import is looked for from the folder of the file, and then from each folder above it.
+    /// An import is looked for from the folder of the file, and then from each folder above it. A named type of Avro is
+    /// looked for in the `.avsc` files beside it.
     pub fn read(given: &Path) -> Result<Schema, String> {
         let split = given.to_str().and_then(|given| given.rsplit_once('#'));
         let split = split.filter(|(path, _)| path.ends_with(".proto"));
@@ -91,55 +104,30 @@ impl Schema {
             _ => return Err("the name of a schema must end in .avsc, .proto or .json".to_owned()),
         };
         let mut room = MAX_SCHEMA_BYTES;
-        let text = read_text(path, &mut room)?;
+        let mut text = read_text(path, &mut room)?;
         let (mut imports, mut message) = (BTreeMap::new(), None);
         let parsed = if format == Format::Protobuf {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             imports = read_imports(path, protobuf::imports(&name, &text)?, room)?;
-            let file = protobuf::compile(&name, &text, imports.clone())?;
+            let file = protobuf::Files::load(&name, &text, imports.clone())?.compile()?;
             message = Some(protobuf::message_named(&file, wanted)?);
             Parsed::Protobuf(file)
+        } else if format == Format::Avro {
+            let mut neighbours = Neighbours::of(path, room);
+            let avro = Avro::parse(&text, [], &mut |name| neighbours.find(name));
+            let avro =
+                avro.map_err(|why| neighbours.unread.iter().fold(why, |why, more| format!("{why}; {more}")))?;
+            // It is registered as one schema, as generated classes have it.
+            if neighbours.is_used {
+                text = avro.normal.to_string();
+            }
+            Parsed::Avro(avro)
         } else {
             Parsed::new(format, &text, BTreeMap::new())?
         };
-        if matches!(&parsed, Parsed::Json(schema) if schema["type"] == "record") {
+        if matches!(&parsed, Parsed::Json(json) if json.schema["type"] == "record") {
             return Err("this is an Avro schema, so its name must end in .avsc".to_owned());
         }
         Ok(Schema { format, text, imports, parsed: Arc::new(parsed), message })
     }
-}
-
-fn read_imports(
-    path: &Path,
-    mut pending: Vec<String>,
-    mut room: usize,
-) -> Result<BTreeMap<String, String>, String> {
-    let path = std::path::absolute(path).map_err(|error| error.to_string())?;
-    let mut imports = BTreeMap::new();
-    while let Some(name) = pending.pop() {
-        if imports.contains_key(&name) || protobuf::known(&name).is_some() {
-            continue;
-        }
-        if imports.len() == MAX_REFERENCES {
-            return Err(format!("a schema may import {MAX_REFERENCES} files"));
-        }
-        let plain = Path::new(&name).components().all(|part| matches!(part, Component::Normal(_)));
-        let found =
-            path.ancestors().skip(1).map(|folder| folder.join(&name)).find(|file| plain && file.is_file());
-        let found = found
-            .ok_or_else(|| format!("the import {name} is not in its folder or one above: put it there"))?;
-        let text = read_text(&found, &mut room).map_err(|why| format!("{name}: {why}"))?;
-        pending.extend(protobuf::imports(&name, &text)?);
-        imports.insert(name, text);
-    }
-    Ok(imports)
-}
-
-fn read_text(path: &Path, room: &mut usize) -> Result<String, String> {
-    let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|file| file.take(*room as u64 + 1).read_to_end(&mut bytes));
-    let left = room.checked_sub(read.map_err(|error| error.to_string())?);
-    *room = left.ok_or_else(|| format!("a schema may have {MAX_SCHEMA_BYTES} bytes, with its imports"))?;
-    let text = String::from_utf8(bytes).map_err(|_| "it is not UTF-8: save it in that encoding")?;
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
 }

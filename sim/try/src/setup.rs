@@ -1,11 +1,12 @@
 //! What is tried.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_engine::id::TopicName;
+use tribunal_registry::{Level, Schema};
 
 use crate::feed::{Input, Load};
 
@@ -115,6 +116,10 @@ pub struct Setup {
     pub start_timeout: Duration,
     /// Whether the session of a dead member takes its full time.
     pub is_real_time: bool,
+    /// The schemas that are registered besides those of the inputs, by subject.
+    pub schemas: BTreeMap<String, Schema>,
+    /// The compatibility level of the schema registry.
+    pub compatibility: Level,
     /// The port of the schema registry, if it is free.
     pub registry_port: u16,
     /// Where its output goes.
@@ -129,10 +134,11 @@ impl Setup {
             .flat_map(|service| (0..service.instances.unwrap_or(1)).map(move |index| (service, index)))
     }
 
-    /// Whether an input is encoded with a schema.
+    /// Whether the trial registers a schema.
     #[must_use]
     pub fn has_schemas(&self) -> bool {
-        self.inputs.iter().any(|input| input.schema.is_some() || input.key_schema.is_some())
+        !self.schemas.is_empty()
+            || self.inputs.iter().any(|input| input.schema.is_some() || input.key_schema.is_some())
     }
 
     /// The time between two records of each input, or of the load.

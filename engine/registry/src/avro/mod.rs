@@ -1,74 +1,165 @@
-//! Avro schemas. `serde_avro_fast` parses them. Values are walked here, because plain JSON does not say which branch of a
-//! union it means, and because its decoder has no limit for a value as a whole.
+//! Avro schemas. `apache-avro` validates them, interprets their logical types, and reads the binary encoding.
+//!
+//! Where its version 0.23 differs from Avro for Java, the work is done here. Each module says what was measured.
 
+mod compare;
 mod decode;
 mod encode;
+mod normal;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::OnceLock;
 
-use serde_avro_fast::schema::{RecordField, RegularType, SchemaKey, SchemaMut};
-use serde_json::{Value, json};
+use apache_avro::Schema;
+use apache_avro::schema::{DecimalSchema, InnerDecimalSchema, ResolvedSchema, SchemaKind, UuidSchema};
+use serde_json::Value;
+
+pub use encode::JsonEncoding;
+pub(crate) use normal::{Definitions, Finder, without_comments};
+
+use crate::walk::Mismatch;
 
 #[derive(Debug)]
 pub(crate) struct Avro {
-    pub(crate) json: Value,
-    nodes: SchemaMut,
+    /// The same JSON for all spellings of the schema, with the types of other files in their places.
+    pub(crate) normal: Value,
+    /// Only the structure, as the library is given it.
+    outline: Value,
+    schema: Schema,
+    /// The schema without its logical types, which is parsed when the first value is decoded.
+    physical: OnceLock<Option<Schema>>,
+    /// What the outline leaves out, by the names that it uses.
+    named: HashMap<String, Named>,
+}
+
+/// A record, an enum or a fixed type.
+#[derive(Debug)]
+struct Named {
+    full_name: String,
+    aliases: BTreeSet<String>,
+    fields: Vec<Field>,
+}
+
+#[derive(Debug)]
+struct Field {
+    aliases: BTreeSet<String>,
+    default: Option<Value>,
 }
 
 impl Avro {
-    pub(crate) fn parse<'a>(text: &str, imports: impl Iterator<Item = &'a String>) -> Result<Avro, String> {
-        let read = |text: &str| serde_json::from_str::<Value>(text).map_err(|error| error.to_string());
-        let prepared = |mut schema| {
-            prepare(&mut schema);
-            schema.to_string()
-        };
-        let json = read(text)?;
-        // Two references may name the same schema.
-        let imports: BTreeSet<_> = imports.map(|text| read(text).map(prepared)).collect::<Result<_, _>>()?;
-        let nodes = SchemaMut::from_schemata(&prepared(json.clone()), imports).map_err(|error| {
-            // The place would be one in the prepared text.
-            format!("not an Avro schema: {}", error.to_string().split(" at line ").next().unwrap_or_default())
-        })?;
-        let json =
-            if json.as_object().is_some_and(|keys| keys.len() == 1) { json["type"].clone() } else { json };
-        Ok(Avro { json, nodes })
+    /// `find` is asked for each name that neither the text nor an import defines.
+    pub(crate) fn parse<'a>(
+        text: &str,
+        imports: impl IntoIterator<Item = &'a String>,
+        find: Finder<'_>,
+    ) -> Result<Avro, String> {
+        let mut definitions = Definitions::default();
+        for import in imports {
+            definitions.add(import)?;
+        }
+        let root = definitions.add(text)?;
+        let (normal, outline, named) = definitions.expand(&root, find)?;
+        let schema = Schema::parse(outline.clone()).map_err(invalid)?;
+        Ok(Avro { normal, outline, schema, physical: OnceLock::new(), named })
     }
 
-    /// The type of a field, and its default as JSON. See [`prepare`].
-    fn field(&self, field: &RecordField) -> (SchemaKey, Option<&str>) {
-        let wrapper = &self.nodes[field.type_];
-        let RegularType::Array(array) = &wrapper.type_ else { return (field.type_, None) };
-        (array.items, wrapper.logical_type.as_ref().map(|default| default.as_str()))
+    fn types(&self) -> Result<Types<'_>, Mismatch> {
+        let resolved =
+            ResolvedSchema::new(&self.schema).map_err(|error| Mismatch::undecided(invalid(error)))?;
+        Ok(Types { avro: self, resolved })
+    }
+
+    /// Confluent's serializers leave out the length if the whole schema is `bytes`.
+    fn is_raw(&self) -> bool {
+        self.normal == "bytes"
     }
 }
 
-/// Rewrites a schema for the parser, which refuses `{"type": "Name"}` and a decimal without a scale.
-///
-/// The parser also drops defaults, and takes exponential time over records that are directly within records. So the type of
-/// each field is wrapped in an array, whose logical type is the default.
-fn prepare(schema: &mut Value) {
-    const TYPES: &str = "null boolean int long float double bytes string array map record enum fixed";
-    let Value::Object(keys) = schema else {
-        return schema.as_array_mut().into_iter().flatten().for_each(prepare);
-    };
-    if let Some(inner) = keys.get_mut("type").filter(|inner| !TYPES.split(' ').any(|name| *inner == name)) {
-        *schema = inner.take();
-        return prepare(schema);
+fn invalid(why: impl ToString) -> String {
+    format!("not an Avro schema: {:.1200}", why.to_string())
+}
+
+/// A schema in which names can be looked up.
+struct Types<'a> {
+    avro: &'a Avro,
+    resolved: ResolvedSchema<'a>,
+}
+
+impl<'a> Types<'a> {
+    fn resolve(&self, schema: &'a Schema) -> &'a Schema {
+        let Schema::Ref { name } = schema else { return schema };
+        self.resolved.get_names().get(name).copied().unwrap_or(schema)
     }
-    if keys.get("logicalType").is_some_and(|name| name == "decimal") {
-        keys.entry("scale").or_insert(json!(0));
+
+    fn named(&self, schema: &Schema) -> Option<&'a Named> {
+        self.avro.named.get(schema.name()?.name())
     }
-    for (key, value) in keys {
-        match (key.as_str(), value) {
-            ("items" | "values", inner) => prepare(inner),
-            ("fields", Value::Array(fields)) => {
-                for field in fields.iter_mut().filter(|field| field.get("type").is_some()) {
-                    prepare(&mut field["type"]);
-                    let default = field.get("default").map(Value::to_string);
-                    field["type"] = json!({"type": "array", "items": field["type"], "logicalType": default});
-                }
-            }
-            _ => {}
+
+    fn fields(&self, record: &Schema) -> &'a [Field] {
+        self.named(record).map_or(&[], |named| &named.fields)
+    }
+
+    /// What Avro's JSON encoding calls a branch of a union.
+    fn name(&self, schema: &Schema) -> &'a str {
+        if let Some(named) = self.named(schema) {
+            return &named.full_name;
+        }
+        match base(schema) {
+            SchemaKind::Null => "null",
+            SchemaKind::Boolean => "boolean",
+            SchemaKind::Int => "int",
+            SchemaKind::Long => "long",
+            SchemaKind::Float => "float",
+            SchemaKind::Double => "double",
+            SchemaKind::Bytes => "bytes",
+            SchemaKind::String => "string",
+            SchemaKind::Array => "array",
+            SchemaKind::Map => "map",
+            _ => "union",
         }
     }
+}
+
+/// The type that a logical type annotates.
+fn base(schema: &Schema) -> SchemaKind {
+    match schema {
+        _ if fixed_size(schema).is_some() => SchemaKind::Fixed,
+        Schema::Date | Schema::TimeMillis => SchemaKind::Int,
+        _ if time_unit(schema).is_some() => SchemaKind::Long,
+        Schema::Uuid(UuidSchema::String) => SchemaKind::String,
+        Schema::Decimal(_) | Schema::BigDecimal | Schema::Uuid(_) => SchemaKind::Bytes,
+        _ => schema.into(),
+    }
+}
+
+fn fixed_size(schema: &Schema) -> Option<usize> {
+    match schema {
+        Schema::Fixed(fixed)
+        | Schema::Duration(fixed)
+        | Schema::Uuid(UuidSchema::Fixed(fixed))
+        | Schema::Decimal(DecimalSchema { inner: InnerDecimalSchema::Fixed(fixed), .. }) => Some(fixed.size),
+        _ => None,
+    }
+}
+
+/// The nanoseconds in the unit of a date, a time or a timestamp.
+fn time_unit(schema: &Schema) -> Option<i128> {
+    match schema {
+        Schema::Date => Some(86_400_000_000_000),
+        Schema::TimeMillis | Schema::TimestampMillis | Schema::LocalTimestampMillis => Some(1_000_000),
+        Schema::TimeMicros | Schema::TimestampMicros | Schema::LocalTimestampMicros => Some(1_000),
+        Schema::TimestampNanos | Schema::LocalTimestampNanos => Some(1),
+        _ => None,
+    }
+}
+
+/// The number that bytes are in two's complement, if it has at most 128 bits.
+fn twos_complement(bytes: &[u8]) -> Option<i128> {
+    let sign = -i128::from(bytes.first().is_some_and(|first| *first > 127));
+    bytes.iter().try_fold(sign, |sum, byte| Some(sum.checked_mul(256)? + i128::from(*byte)))
+}
+
+/// The namespace of a full name, and the rest.
+fn split(full_name: &str) -> (&str, &str) {
+    full_name.rsplit_once('.').unwrap_or(("", full_name))
 }

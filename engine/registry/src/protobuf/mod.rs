@@ -1,5 +1,7 @@
 //! Protobuf schemas, which clients send as the text of a `.proto` file or as its descriptor in Base64.
 
+mod compare;
+mod limits;
 mod print;
 mod values;
 
@@ -8,15 +10,19 @@ use std::io;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use prost_reflect::prost::Message;
-use prost_reflect::prost_types::{FileDescriptorProto, UninterpretedOption};
-use prost_reflect::{Cardinality, FileDescriptor, Kind, MessageDescriptor, ReflectMessage, Value};
+use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
+use prost_reflect::{Cardinality, FileDescriptor, Kind, MessageDescriptor};
 use protox::file::{File, FileResolver, GoogleFileResolver};
 use protox::{Compiler, Error};
 
-use crate::MAX_DEPTH;
+use crate::walk::Declarations;
 
-pub(crate) use print::print;
+pub(crate) use compare::reads;
+pub(crate) use print::{counts_entries, print, print_with_maps};
 pub(crate) use values::{decode, encode};
+
+/// The compiler searches the text for the line of each error. Above this product of declarations and bytes, it gets no text.
+const MAX_SEARCH: usize = 50_000_000;
 
 /// A file that clients import without a reference to it.
 pub(crate) fn known(name: &str) -> Option<File> {
@@ -27,55 +33,81 @@ pub(crate) fn known(name: &str) -> Option<File> {
     }
 }
 
-struct Files(BTreeMap<String, String>);
+/// A file and its imports, which are within the limits.
+pub(crate) struct Files {
+    name: String,
+    texts: BTreeMap<String, String>,
+    descriptors: BTreeMap<String, FileDescriptorProto>,
+    declarations: Declarations,
+}
 
-impl FileResolver for Files {
+impl Files {
+    pub(crate) fn load(name: &str, text: &str, mut texts: BTreeMap<String, String>) -> Result<Files, String> {
+        texts.insert(name.to_owned(), text.to_owned());
+        let (mut descriptors, mut declarations) = (BTreeMap::new(), Declarations::default());
+        for (name, text) in &texts {
+            let file = deserialize(text).map_or_else(|| parse(name, text), Ok)?;
+            let file = FileDescriptorProto { name: Some(name.clone()), source_code_info: None, ..file };
+            limits::check(name, &file, &mut declarations)?;
+            descriptors.insert(name.clone(), file);
+        }
+        Ok(Files { name: name.to_owned(), texts, descriptors, declarations })
+    }
+
+    pub(crate) fn compile(self) -> Result<FileDescriptor, String> {
+        let Files { name, mut texts, descriptors, declarations } = self;
+        let compile = |resolver| {
+            let mut compiler = Compiler::with_file_resolver(resolver);
+            compiler.open_file(&name).map_err(|error| explain(&error))?;
+            Ok::<_, String>(compiler.descriptor_pool())
+        };
+        let pool = compile(Resolver { texts: BTreeMap::new(), descriptors: descriptors.clone() }).map_err(
+            |why| {
+                texts.retain(|_, text| {
+                    text.len() * declarations.0 <= MAX_SEARCH && deserialize(text).is_none()
+                });
+                compile(Resolver { texts, descriptors }).err().unwrap_or(why)
+            },
+        )?;
+        if let Some(entry) = pool.all_messages().find(|one| one.is_map_entry() && !is_pair(one)) {
+            return Err(format!("{} is not the entry of a map", entry.full_name()));
+        }
+        pool.get_file_by_name(&name).ok_or_else(|| format!("{name} is not a name for a .proto file"))
+    }
+}
+
+/// Gives the compiler the text of a file if it has that, so that an error has its line.
+struct Resolver {
+    texts: BTreeMap<String, String>,
+    descriptors: BTreeMap<String, FileDescriptorProto>,
+}
+
+impl FileResolver for Resolver {
     fn open_file(&self, name: &str) -> Result<File, Error> {
-        let Some(text) = self.0.get(name) else {
-            return known(name).ok_or_else(|| Error::file_not_found(name));
-        };
-        let file = match deserialize(text) {
-            Some(file) => FileDescriptorProto { name: Some(name.to_owned()), ..file }.into(),
-            None => File::from_source(name, text)?,
-        };
-        let refuse = |why: String| Err(Error::new(io::Error::other(format!("{name}: {why}"))));
-        let proto = file.file_descriptor_proto();
-        // prost-reflect panics at another syntax, and has no limit for the depth of an option.
-        if !matches!(proto.syntax.as_deref(), None | Some("proto2" | "proto3")) {
-            return refuse("only proto2 and proto3 are supported".to_owned());
+        match (self.texts.get(name), self.descriptors.get(name)) {
+            (Some(text), _) => File::from_source(name, text),
+            // prost-reflect panics at another syntax.
+            (_, Some(file)) if !matches!(file.syntax.as_deref(), None | Some("proto2" | "proto3")) => {
+                Err(Error::new(io::Error::other(format!("{name}: only proto2 and proto3 are supported"))))
+            }
+            (_, Some(file)) => Ok(file.clone().into()),
+            _ => known(name).ok_or_else(|| Error::file_not_found(name)),
         }
-        if has_deep_option(&Value::Message(proto.transcode_to_dynamic())) {
-            return refuse(format!("an option may have {MAX_DEPTH} messages"));
-        }
-        Ok(file)
     }
 }
 
-fn has_deep_option(value: &Value) -> bool {
-    match value {
-        Value::List(items) => items.iter().any(has_deep_option),
-        Value::Message(part) if part.descriptor().name() == "UninterpretedOption" => {
-            let option: UninterpretedOption = part.transcode_to().unwrap_or_default();
-            option.name.len() + option.aggregate_value().matches(['{', '<']).count() > MAX_DEPTH
-        }
-        Value::Message(part) => part.fields().any(|(_, value)| has_deep_option(value)),
-        _ => false,
-    }
+fn parse(name: &str, text: &str) -> Result<FileDescriptorProto, String> {
+    let mut file = FileDescriptorProto::from(File::from_source(name, text).map_err(|error| explain(&error))?);
+    file.message_type.iter_mut().for_each(put_entries_last);
+    Ok(file)
 }
 
-pub(crate) fn compile(
-    name: &str,
-    text: &str,
-    mut imports: BTreeMap<String, String>,
-) -> Result<FileDescriptor, String> {
-    imports.insert(name.to_owned(), text.to_owned());
-    let mut compiler = Compiler::with_file_resolver(Files(imports));
-    compiler.open_file(name).map_err(|error| explain(&error))?;
-    let pool = compiler.descriptor_pool();
-    if let Some(entry) = pool.all_messages().find(|one| one.is_map_entry() && !is_pair(one)) {
-        return Err(format!("{} is not the entry of a map", entry.full_name()));
-    }
-    pool.get_file_by_name(name).ok_or_else(|| format!("{name} is not a name for a .proto file"))
+/// The indexes in the wire format count the messages of the registered text. The entry of a `map` field is none of them.
+fn put_entries_last(message: &mut DescriptorProto) {
+    message
+        .nested_type
+        .sort_by_key(|inner| inner.options.as_ref().is_some_and(|options| options.map_entry()));
+    message.nested_type.iter_mut().for_each(put_entries_last);
 }
 
 /// prost-reflect does not check the entry of a map in a descriptor, and panics when it decodes a wrong one.
@@ -88,13 +120,12 @@ fn is_pair(entry: &MessageDescriptor) -> bool {
 }
 
 pub(crate) fn imports(name: &str, text: &str) -> Result<Vec<String>, String> {
-    let file = File::from_source(name, text).map_err(|error| explain(&error))?;
-    Ok(FileDescriptorProto::from(file).dependency)
+    Ok(parse(name, text)?.dependency)
 }
 
 /// Only `Debug` has the file, the line and the column.
 fn explain(error: &Error) -> String {
-    if error.file().is_some() { format!("{error:?}") } else { error.to_string() }
+    format!("{:.1200}", if error.file().is_some() { format!("{error:?}") } else { error.to_string() })
 }
 
 /// The first message, or the one with a name, which may have its package.

@@ -5,8 +5,24 @@ use prost_reflect::{
     Cardinality, EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, Syntax,
 };
 
-/// A file with the groups of proto2 stays a descriptor.
+/// A text in which each message has the index that it has in the descriptor.
 pub(crate) fn print(file: &FileDescriptor) -> String {
+    text(file, !counts_entries(file))
+}
+
+/// A text with `map` fields, in which the entries of maps have no indexes.
+pub(crate) fn print_with_maps(file: &FileDescriptor) -> String {
+    text(file, true)
+}
+
+/// Whether the entry of a map comes before another message, and so counts in its index.
+pub(crate) fn counts_entries(file: &FileDescriptor) -> bool {
+    let mut messages = file.parent_pool().all_messages().filter(|message| message.parent_file() == *file);
+    messages.any(|message| !message.child_messages().is_sorted_by_key(|inner| inner.is_map_entry()))
+}
+
+/// A file with the groups of proto2 stays a descriptor.
+fn text(file: &FileDescriptor, has_maps: bool) -> String {
     if file.parent_pool().all_messages().any(|message| message.fields().any(|field| field.is_group())) {
         return super::serialize(file);
     }
@@ -30,7 +46,7 @@ pub(crate) fn print(file: &FileDescriptor) -> String {
         );
         lines.extend(options.java_multiple_files.map(|many| format!("option java_multiple_files = {many};")));
     }
-    lines.extend(file.messages().flat_map(|one| message(&one)));
+    lines.extend(file.messages().flat_map(|one| message(&one, has_maps)));
     lines.extend(file.enums().flat_map(|one| enumeration(&one)));
     lines.join("\n") + "\n"
 }
@@ -40,22 +56,17 @@ fn block(head: &str, lines: impl IntoIterator<Item = String>) -> Vec<String> {
     [format!("{head} {{")].into_iter().chain(body).chain(["}".to_owned()]).collect()
 }
 
-/// Nested messages keep their order, with the entries of maps among them, because the wire format has their indexes.
-fn message(outer: &MessageDescriptor) -> Vec<String> {
-    let mut nested = outer.child_messages();
-    let mut lines = Vec::new();
+/// Without `has_maps`, the entry of a map is a message like the others, as Confluent's registry prints a descriptor.
+fn message(outer: &MessageDescriptor, has_maps: bool) -> Vec<String> {
+    let field = |label: &str, one: &FieldDescriptor| field(label, one, has_maps);
+    let mut lines = Vec::from_iter(outer.is_map_entry().then(|| "option map_entry = true;".to_owned()));
     for one in outer.descriptor_proto().field.iter().filter_map(|one| outer.get_field_by_name(one.name())) {
-        if one.is_map() {
-            lines.extend(
-                nested.by_ref().take_while(|inner| !inner.is_map_entry()).flat_map(|inner| message(&inner)),
-            );
-        }
         match one.containing_oneof().filter(|oneof| !oneof.is_synthetic()) {
             Some(oneof) if oneof.fields().next().as_ref() != Some(&one) => {}
             Some(oneof) => lines
                 .extend(block(&format!("oneof {}", oneof.name()), oneof.fields().map(|one| field("", &one)))),
-            None if one.is_map() => lines.push(field("", &one)),
-            None if one.is_list() => lines.push(field("repeated ", &one)),
+            None if one.is_map() && has_maps => lines.push(field("", &one)),
+            None if one.cardinality() == Cardinality::Repeated => lines.push(field("repeated ", &one)),
             None if one.cardinality() == Cardinality::Required => lines.push(field("required ", &one)),
             None => {
                 let optional =
@@ -64,12 +75,13 @@ fn message(outer: &MessageDescriptor) -> Vec<String> {
             }
         }
     }
-    lines.extend(nested.flat_map(|inner| message(&inner)));
+    let nested = outer.child_messages().filter(|inner| !(has_maps && inner.is_map_entry()));
+    lines.extend(nested.flat_map(|inner| message(&inner, has_maps)));
     lines.extend(outer.child_enums().flat_map(|inner| enumeration(&inner)));
     block(&format!("message {}", outer.name()), lines)
 }
 
-fn field(label: &str, field: &FieldDescriptor) -> String {
+fn field(label: &str, field: &FieldDescriptor, has_maps: bool) -> String {
     let proto = field.field_descriptor_proto();
     let mut options = Vec::new();
     options.extend(
@@ -85,7 +97,7 @@ fn field(label: &str, field: &FieldDescriptor) -> String {
     }
     let options = if options.is_empty() { String::new() } else { format!(" [{}]", options.join(", ")) };
     let type_ = match field.kind() {
-        Kind::Message(entry) if field.is_map() => {
+        Kind::Message(entry) if field.is_map() && has_maps => {
             format!("map<{}>", entry.fields().map(|part| name(&part.kind())).collect::<Vec<_>>().join(", "))
         }
         kind => name(&kind),

@@ -31,7 +31,7 @@ fn prepare(
     depth: usize,
     budget: &mut Budget,
 ) -> Result<(), Mismatch> {
-    budget.spend(depth, 0)?;
+    budget.spend(depth, message.fields().len())?;
     if let Some(millis) = value.as_i64().filter(|_| message.full_name() == TIMESTAMP) {
         let time =
             Timestamp { seconds: millis.div_euclid(1000), nanos: millis.rem_euclid(1000) as i32 * 1_000_000 };

@@ -2,13 +2,13 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::json;
-use tribunal_registry::{MAX_REFERENCES, MAX_REQUEST_BYTES, MAX_SCHEMA_BYTES, Registry};
+use tribunal_registry::{Level, MAX_REFERENCES, MAX_REQUEST_BYTES, MAX_SCHEMA_BYTES, Registry};
 
 use crate::{AVRO, PROTO, get, post, register};
 
 #[test]
 fn the_same_schema_has_the_same_id_under_every_subject() {
-    let registry = Registry::default();
+    let registry = Registry::with_level(Level::None);
     let ids =
         [("a", r#""int""#), ("a", AVRO), ("b%2Fc", &AVRO.replace(' ', "")), ("a", r#"{"type": "int"}"#)]
             .map(|(subject, schema)| register(&registry, subject, "AVRO", schema)["id"].clone());
@@ -78,7 +78,7 @@ fn the_descriptor_of_an_edition_is_shared_but_not_decoded() {
 
 #[test]
 fn an_avro_reference_stays_at_the_version_that_was_the_latest() {
-    let registry = Registry::default();
+    let registry = Registry::with_level(Level::None);
     let status = |symbol| json!({"type": "enum", "name": "a.Status", "symbols": [symbol]}).to_string();
     register(&registry, "status", "AVRO", &status("OLD"));
     let references = json!([{"name": "a.Status", "subject": "status", "version": -1}]);
@@ -87,8 +87,39 @@ fn an_avro_reference_stays_at_the_version_that_was_the_latest() {
         "/subjects/a/versions",
         &json!({"schema": r#"["null", "a.Status"]"#, "references": references}),
     );
-    register(&registry, "status", "AVRO", &status("NEW"));
+    assert_eq!(register(&registry, "status", "AVRO", &status("NEW"))["version"], 2);
     assert_eq!(registry.decode(&[0, 0, 0, 0, 2, 2, 0], None), Some(json!("OLD")));
+}
+
+#[test]
+fn an_avro_schema_with_references_is_found_with_their_types_in_place() {
+    let registry = Registry::default();
+    let status = json!({"type": "enum", "name": "a.Status", "symbols": ["NEW"]});
+    register(&registry, "status", "AVRO", &status.to_string());
+    let references = json!([{"name": "a.Status", "subject": "status", "version": 1}]);
+    post(
+        &registry,
+        "/subjects/a/versions",
+        &json!({"schema": r#"["null", "a.Status"]"#, "references": references}),
+    );
+    assert_eq!(
+        post(&registry, "/subjects/a", &json!({"schema": json!(["null", status]).to_string()}))["id"],
+        2
+    );
+}
+
+#[test]
+fn avro_schemas_that_differ_in_a_default_or_a_property_have_different_ids() {
+    let registry = Registry::with_level(Level::None);
+    let changes = [
+        ("", ""),
+        ("\"default\": \"NEW", "\"default\": \"PAID"),
+        ("\"long\"", r#"{"type": "long", "unit": "s"}"#),
+        ("shop", "shops"),
+    ];
+    let ids =
+        changes.map(|(old, new)| register(&registry, "a", "AVRO", &AVRO.replace(old, new))["id"].clone());
+    assert_eq!(ids, [1, 2, 3, 4]);
 }
 
 #[test]
@@ -114,7 +145,8 @@ fn deep_schemas_end_neither_the_stack_nor_our_patience() {
         let fields = ["a", "b"].map(|name| json!({"name": name, "type": format!("R{}", level - 1)}));
         json!({"type": "record", "name": format!("R{level}"), "fields": fields})
     });
-    let records: Vec<_> = doubling.chain([json!({"type": "record", "name": "R0", "fields": []})]).collect();
+    let records: Vec<_> =
+        [json!({"type": "record", "name": "R0", "fields": []})].into_iter().chain(doubling).collect();
     assert_eq!(register(&registry, "a", "AVRO", &json!(records).to_string())["id"], 1);
     assert_eq!(registry.decode(&[0, 0, 0, 0, 1, 80], None), None);
 

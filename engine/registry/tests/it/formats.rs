@@ -1,8 +1,9 @@
 //! Encoding and decoding.
 
 use serde_json::{Value, json};
+use tribunal_registry::{JsonEncoding, Registry};
 
-use crate::{AVRO, ORDERS, PROTO, encode, get, registered};
+use crate::{AVRO, ORDERS, PROTO, encode, get, post, register, registered};
 
 #[test]
 fn an_error_names_the_field_in_every_format() {
@@ -85,16 +86,96 @@ fn a_few_bytes_cannot_stand_for_endless_values() {
 fn a_nested_message_is_named_by_its_indexes_in_the_prefix_or_a_header() {
     let (registry, encoder) = registered(&[("a.proto#Order.Line", PROTO)]);
     let line = json!({"sku": "a"});
-    // The entry of the map comes before `Line`.
-    assert_eq!(encode(&encoder, &line).unwrap(), b"\0\0\0\0\x01\x04\0\x02\n\x01a");
+    // The map before `Line` is no message in the text.
+    assert_eq!(encode(&encoder, &line).unwrap(), b"\0\0\0\0\x01\x04\0\0\n\x01a");
     let guid: uuid::Uuid = get(&registry, "/schemas/ids/1")["guid"].as_str().unwrap().parse().unwrap();
-    let header = [&[1], &guid.as_bytes()[..], &[4, 0, 2]].concat();
+    let header = [&[1], &guid.as_bytes()[..], &[4, 0, 0]].concat();
     assert_eq!(registry.decode(b"\n\x01a", Some(&header)), Some(line));
     assert_eq!(
         registry.decode(&[0, 0, 0, 0, 1, 0], None),
         Some(json!({"id": 0, "status": "NEW", "tags": {}, "parts": []}))
     );
     assert_eq!(registry.decode(&[0, 0, 0, 0, 2, 0], None), None);
+}
+
+#[test]
+fn the_entry_of_a_map_has_an_index_if_the_registered_form_has_it_as_a_message() {
+    // The first is what the client for Java prints for a generated class.
+    let explicit = r#"syntax = "proto3"; message M { repeated TagsEntry tags = 1;
+        message TagsEntry { option map_entry = true; string key = 1; int32 value = 2; } message Line { string sku = 1; } }"#;
+    let implicit =
+        r#"syntax = "proto3"; message M { map<string, int32> tags = 1; message Line { string sku = 1; } }"#;
+    let line = |registry: &Registry, index: u8| {
+        registry.decode(&[0, 0, 0, 0, 1, 4, 0, 2 * index, 10, 1, b'a'], None)
+    };
+    for (text, index) in [(explicit, 1), (implicit, 0)] {
+        // A client that is given the schema in the other form must count in the same way.
+        let mut schema = text.to_owned();
+        for query in ["?format=serialized", "", ""] {
+            let registry = Registry::default();
+            assert_eq!(register(&registry, "a", "PROTOBUF", &schema)["id"], 1, "{schema}");
+            assert_eq!(line(&registry, index), Some(json!({"sku": "a"})), "{schema}");
+            schema = get(&registry, &format!("/schemas/ids/1{query}"))["schema"].as_str().unwrap().to_owned();
+        }
+    }
+
+    let (registry, body) = (Registry::default(), json!({"schemaType": "PROTOBUF", "schema": explicit}));
+    post(&registry, "/subjects/a/versions?normalize=true", &body);
+    assert_eq!(line(&registry, 0), Some(json!({"sku": "a"})));
+    assert_eq!(register(&registry, "a", "PROTOBUF", implicit)["id"], 1);
+    assert_eq!(register(&registry, "a", "PROTOBUF", explicit)["id"], 2);
+}
+
+#[test]
+fn avro_json_that_fits_both_encodings_needs_a_choice() {
+    let decimal = json!({"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2});
+    let either = json!(["string", {"type": "map", "values": "string"}]);
+    let cases: [(Value, Value, [Option<&[u8]>; 2]); _] = [
+        (decimal.clone(), json!("12"), [Some(b"\x04\x04\xb0"), Some(b"\x0412")]),
+        (decimal.clone(), json!("\u{4}\u{d2}"), [None, Some(b"\x04\x04\xd2")]),
+        (decimal.clone(), json!(12.34), [Some(b"\x04\x04\xd2"), None]),
+        // These five bytes would have twelve digits.
+        (decimal, json!("12.34"), [Some(b"\x04\x04\xd2"), None]),
+        (json!("bytes"), json!("\u{ff}\u{80}"), [Some(b"\x08\xc3\xbf\xc2\x80"), Some(b"\x04\xff\x80")]),
+        (json!("bytes"), json!("a"), [Some(b"\x02a"), Some(b"\x02a")]),
+        (json!(["null", "bytes"]), json!("é"), [Some(b"\x02\x04\xc3\xa9"), None]),
+        (json!("float"), json!("-Infinity"), [None, Some(b"\0\0\x80\xff")]),
+        (either, json!({"string": "a"}), [Some(b"\x02\x02\x0cstring\x02a\0"), Some(b"\0\x02a")]),
+    ];
+    for (type_, value, expected) in cases {
+        let schema = json!({"type": "record", "name": "R", "fields": [{"name": "f", "type": type_}]});
+        let (_, encoder) = registered(&[("a.avsc", &schema.to_string())]);
+        let payload = |encoding| {
+            encode(&encoder.clone().with_encoding(encoding), &json!({"f": value})).map(|it| it[5..].to_vec())
+        };
+        let chosen = JsonEncoding::NAMED.map(|(_, encoding)| payload(Some(encoding)).ok());
+        assert_eq!(chosen.each_ref().map(Option::as_deref), expected, "{value}");
+        match expected {
+            [Some(plain), Some(avro)] if plain != avro => {
+                let error = payload(None).unwrap_err();
+                assert!(
+                    error.starts_with("field `f`: it is ") && error.contains("--json-encoding"),
+                    "{error}"
+                );
+            }
+            [plain, avro] => assert_eq!(payload(None).ok().as_deref(), plain.or(avro), "{value}"),
+        }
+    }
+}
+
+#[test]
+fn a_key_is_json_or_text_but_never_a_guess() {
+    let (_, encoder) = registered(&[("a.avsc", r#""bytes""#)]);
+    assert_eq!(encoder.encode_key(b"k-1").unwrap()[5..], *b"k-1");
+    for key in ["é", "\"é\""] {
+        assert!(encoder.encode_key(key.as_bytes()).unwrap_err().contains("--json-encoding"), "{key}");
+    }
+}
+
+#[test]
+fn any_text_in_an_output_is_read_as_a_uuid() {
+    let (registry, _) = registered(&[("a.avsc", r#"{"type": "string", "logicalType": "uuid"}"#)]);
+    assert_eq!(registry.decode(b"\0\0\0\0\x01\x06o-1", None), Some(json!("o-1")));
 }
 
 #[test]

@@ -1,8 +1,11 @@
 //! The registry through its public interface.
 
+mod answers;
 mod api;
+mod compatibility;
 mod files;
 mod formats;
+mod limits;
 mod properties;
 
 use std::fs;
@@ -62,6 +65,20 @@ fn post(registry: &Registry, path: &str, body: &Value) -> Value {
 
 fn register(registry: &Registry, subject: &str, format: &str, schema: &str) -> Value {
     post(registry, &format!("/subjects/{subject}/versions"), &json!({"schemaType": format, "schema": schema}))
+}
+
+fn set_level(registry: &Registry, path: &str, level: &str) -> Value {
+    registry.respond("PUT", path, json!({"compatibility": level}).to_string().as_bytes()).1
+}
+
+/// Whether `new` can read `old`, or the message of the refusal.
+fn reads(format: &str, new: &str, old: &str) -> Result<bool, String> {
+    let registry = Registry::default();
+    let first = register(&registry, "a", format, old);
+    assert_eq!(first["id"], 1, "{first}: {old}");
+    let body = json!({"schemaType": format, "schema": new});
+    let response = post(&registry, "/compatibility/subjects/a/versions/latest", &body);
+    response["is_compatible"].as_bool().ok_or_else(|| response["message"].to_string())
 }
 
 fn get(registry: &Registry, path: &str) -> Value {

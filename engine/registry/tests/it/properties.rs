@@ -74,6 +74,7 @@ proptest! {
             let registry = Registry::default();
             let response = register(&registry, "a", format, &schema);
             prop_assert!(response["id"] == 1 || response["error_code"] == 42201, "{}", response);
+            register(&registry, "a", format, ORDERS[like].1);
             get(&registry, "/schemas/ids/1");
             get(&registry, "/schemas/ids/1?format=serialized");
             registry.decode(&encode(&REGISTERED[like].1, &order).unwrap(), None);

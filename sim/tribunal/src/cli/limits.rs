@@ -3,6 +3,7 @@
 use tribunal_connect::limits as connect;
 use tribunal_engine::driver::real::{FileLimit, PIPE_WAIT_MAX};
 use tribunal_exporter::Server;
+use tribunal_registry as registry;
 use tribunal_reports::REPORT_BYTES_MAX;
 use tribunal_scenario::limits::Limit;
 use tribunal_scenario::units::show;
@@ -77,6 +78,22 @@ fn of_real_programs() -> impl IntoIterator<Item = Limit> {
             "Faults that the control port lists; then it forgets those that have ended",
             &faults::FAULTS_MAX,
         ),
+        limit("Versions in a schema registry", &registry::MAX_VERSIONS),
+        limit("Size of a schema registry", &size(registry::MAX_REGISTRY_BYTES)),
+        limit("Size of a schema, with those that it refers to", &size(registry::MAX_SCHEMA_BYTES)),
+        limit("Schemas that one refers to", &registry::MAX_REFERENCES),
+        limit("Types, fields, symbols and options in Avro or Protobuf", &registry::MAX_DECLARATIONS),
+        limit("Bytes in the full name of such a declaration", &registry::MAX_NAME_BYTES),
+        limit("Parts of that name", &registry::MAX_NAME_PARTS),
+        limit("Nesting depth of the definitions of Avro records", &registry::MAX_NESTING),
+        limit("Size of the `.avsc` files that are searched for a type", &size(registry::MAX_FOLDER_BYTES)),
+        limit(
+            "Size of the schemas that a check of compatibility compares",
+            &size(registry::MAX_COMPARED_BYTES),
+        ),
+        limit("Size of a record with a schema", &size(registry::MAX_RECORD_BYTES)),
+        limit("Values in that record, and steps in that check", &registry::MAX_VALUES),
+        limit("Nesting depth of values and types", &registry::MAX_DEPTH),
         limit("Connections to the metrics port; further ones wait", &Server::CONNECTIONS_MAX),
         limit("Size of a request to the metrics port", &size(Server::REQUEST_BYTES_MAX)),
         limit("Time to send that request", &show(Server::REQUEST_TIME_MAX)),

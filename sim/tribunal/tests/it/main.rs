@@ -24,6 +24,7 @@ mod real_clusters;
 mod regressions;
 mod replay;
 mod scale;
+mod schemas;
 mod screen;
 mod search;
 mod secrets;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use toml::{Table, Value};
 use tribunal_engine::config::nearest::suggest;
+use tribunal_registry::JsonEncoding;
 use tribunal_scenario::diagnostic::Lines;
 use tribunal_scenario::plan::Trigger;
 use tribunal_scenario::units;
@@ -38,6 +39,8 @@ pub struct InputTable {
     pub schema: Option<PathBuf>,
     /// And of its keys.
     pub key_schema: Option<PathBuf>,
+    /// How its JSON stands for Avro values.
+    pub json_encoding: Option<JsonEncoding>,
     /// The number of partitions.
     pub partitions: Option<u32>,
 }
@@ -106,6 +109,7 @@ fn input((topic, mut keys): (String, Keys)) -> Result<InputTable, String> {
         headers: keys.pairs("headers")?,
         schema: keys.text("schema")?.map(PathBuf::from),
         key_schema: keys.text("key-schema")?.map(PathBuf::from),
+        json_encoding: keys.choice("json-encoding", &JsonEncoding::NAMED)?,
         partitions: keys.number("partitions", 1..=1000)?,
     };
     keys.finish().map(|()| input)

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_engine::id::TopicName;
-use tribunal_registry::Schema;
+use tribunal_registry::{JsonEncoding, Schema};
 
 use super::RECORDS_MAX;
 use super::template::Template;
@@ -60,6 +60,8 @@ pub struct Input {
     pub schema: Option<Schema>,
     /// And its keys.
     pub key_schema: Option<Schema>,
+    /// How its JSON stands for Avro values, if the user has said so.
+    pub json_encoding: Option<JsonEncoding>,
     pub(crate) key: Template,
     pub(crate) headers: Vec<(String, Template)>,
     /// Each with its number in the file.
@@ -124,6 +126,7 @@ impl Input {
             interval: Duration::from_millis(20),
             schema: None,
             key_schema: None,
+            json_encoding: None,
             key: Template::with_fields(key),
             headers: Vec::new(),
             lines,

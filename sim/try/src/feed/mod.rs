@@ -37,10 +37,9 @@ impl Maker {
     /// If a line does not fit its schema, its key or its headers.
     pub(crate) fn new(input: &Input, registry: &Registry) -> Result<Maker, String> {
         let encoder = |part: &str, schema: &Option<Schema>| {
-            schema
-                .as_ref()
-                .map(|schema| registry.encoder(&format!("{}-{part}", input.topic), schema))
-                .transpose()
+            let subject = format!("{}-{part}", input.topic);
+            let encoder = schema.as_ref().map(|schema| registry.encoder(&subject, schema)).transpose()?;
+            Ok::<_, String>(encoder.map(|encoder| encoder.with_encoding(input.json_encoding)))
         };
         let maker = Maker {
             input: input.clone(),
@@ -62,11 +61,7 @@ impl Maker {
             };
             let headers = input.headers.iter().map(header).collect::<Result<_, _>>()?;
             let encoded_key = match &self.of_keys {
-                // A key is JSON, or else the text of a string.
-                Some(encoder) => encoder.encode(&key).or_else(|why| {
-                    let quoted = serde_json::Value::from(String::from_utf8_lossy(&key)).to_string();
-                    encoder.encode(quoted.as_bytes()).map_err(|_| format!("its key: {why}"))
-                })?,
+                Some(encoder) => encoder.encode_key(&key).map_err(|why| format!("its key: {why}"))?,
                 None => key.clone(),
             };
             let encoded = self

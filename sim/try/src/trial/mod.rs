@@ -111,9 +111,12 @@ impl Trial {
     /// # Errors
     /// If an input does not fit its schema, or a topic or a file cannot be created.
     pub async fn start(stage: &Stage, setup: Setup) -> Result<Rc<Trial>, String> {
-        let registry = Rc::new(Registry::default());
+        let registry = Rc::new(Registry::with_level(setup.compatibility));
         let makers =
             setup.inputs.iter().map(|input| Maker::new(input, &registry)).collect::<Result<_, _>>()?;
+        for (subject, schema) in &setup.schemas {
+            registry.register(subject, schema).map_err(|why| format!("the schema of {subject}: {why}"))?;
+        }
         let port = match serve_registry(stage, &registry, setup.registry_port).await {
             Ok(port) => port,
             Err(_) => serve_registry(stage, &registry, 0)

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use tribunal_registry::{JsonEncoding, Level};
 use tribunal_scenario::units;
 use tribunal_try::Promise;
 use tribunal_try::faults::{INSTANCES_MAX, told};
@@ -41,9 +42,15 @@ pub(in crate::cli) struct Arguments {
     /// A header of each input, or of the request of --load. Can be repeated
     #[arg(long, value_name = "NAME=TEMPLATE")]
     pub(super) header: Vec<String>,
-    /// Encode the JSON of an input with this .avsc, .proto or .json file, and register it. Can be repeated
+    /// Register this .avsc, .proto or .json file for a topic, and encode the JSON of its input. subject:NAME=FILE names any subject. Can be repeated
     #[arg(long, value_name = "[TOPIC=]FILE")]
     pub(super) schema: Vec<String>,
+    /// How the inputs write Avro's bytes and decimals: plain (as text and digits) or avro (a character for each byte). Needed if a line fits both
+    #[arg(long, value_name = "ENCODING", value_parser = json_encoding)]
+    pub(super) json_encoding: Option<JsonEncoding>,
+    /// The compatibility level of the schema registry, such as NONE or FULL. Default: BACKWARD
+    #[arg(long, value_name = "LEVEL")]
+    pub(super) compatibility: Option<Level>,
     /// Instead of --input: a shell command or 'POST http://HOST/PATH BODY' with ${uuid}, for each record. What it confirms must be written
     #[arg(long, value_name = "COMMAND")]
     pub(super) load: Option<String>,
@@ -138,6 +145,11 @@ fn promise(text: &str) -> Result<Promise, String> {
     found.ok_or_else(|| {
         "expected at-least-once, at-most-once or effectively-once, which is Kafka's exactly-once".to_owned()
     })
+}
+
+fn json_encoding(text: &str) -> Result<JsonEncoding, String> {
+    let found = JsonEncoding::NAMED.iter().find(|(name, _)| *name == text).map(|(_, encoding)| *encoding);
+    found.ok_or_else(|| "expected plain or avro".to_owned())
 }
 
 fn duration(text: &str) -> Result<Duration, String> {

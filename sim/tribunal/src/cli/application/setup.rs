@@ -1,6 +1,6 @@
 //! From the options and the file of a trial to what is tried. Options win.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -47,6 +47,18 @@ fn checked_rate(interval: Duration, of: &str) -> Result<Duration, String> {
     is_valid.then_some(interval).ok_or_else(|| format!("the rate of {of} must be from 1/s to 10000/s"))
 }
 
+/// Reads `subject:NAME=FILE`, `TOPIC=FILE`, or a `FILE` for the only input.
+fn subject_and_file<'a>(given: &'a str, inputs: &[InputTable]) -> Result<(String, &'a str), String> {
+    let named = given.split_once('=').filter(|_| !Path::new(given).is_file()).and_then(|(name, path)| {
+        let subject = name.strip_prefix("subject:").filter(|subject| !subject.is_empty()).map(str::to_owned);
+        Some((subject.or_else(|| topic(name).ok().map(|_| format!("{name}-value")))?, path))
+    });
+    let only = inputs.as_array().map(|[input]| (format!("{}-value", input.topic), given));
+    named.or(only).ok_or_else(|| {
+        format!("--schema {given} names no topic; write --schema TOPIC=FILE, or --schema subject:NAME=FILE")
+    })
+}
+
 impl Arguments {
     pub(super) fn trial_file(&self) -> Result<TrialFile, String> {
         let Some(path) = &self.file else { return TrialFile::parse(STANDARD) };
@@ -83,17 +95,27 @@ impl Arguments {
                 }),
             }
         }
-        for given in &self.schema {
-            let named = given
-                .split_once('=')
-                .and_then(|(name, path)| Some((tables.iter().position(|table| table.topic == name)?, path)));
-            let only = (tables.len() == 1).then_some((0, given.as_str()));
-            let (index, path) = named.or(only).ok_or_else(|| {
-                format!("--schema {given} names no input; write --schema TOPIC=FILE, with a topic of --input")
-            })?;
-            tables[index].schema = Some(path.into());
-        }
         Ok(tables)
+    }
+
+    /// Gives each input the files that `--schema` names for it, and reads the schemas of all other subjects.
+    fn other_schemas(&self, inputs: &mut [InputTable]) -> Result<BTreeMap<String, Schema>, String> {
+        let mut files = BTreeMap::new();
+        for given in &self.schema {
+            let (subject, path) = subject_and_file(given, inputs)?;
+            if let Some(first) = files.insert(subject.clone(), path) {
+                return Err(format!(
+                    "--schema gives {subject} both {first} and {path}; give only the file of the whole record, because the \
+                     types that it uses are found in the files beside it"
+                ));
+            }
+        }
+        for input in inputs {
+            for (part, file) in [("value", &mut input.schema), ("key", &mut input.key_schema)] {
+                *file = files.remove(&format!("{}-{part}", input.topic)).map(PathBuf::from).or(file.take());
+            }
+        }
+        files.into_iter().map(|(subject, path)| Ok((subject, Schema::read(Path::new(path))?))).collect()
     }
 
     fn input(&self, table: InputTable, is_ordered: bool) -> Result<Input, String> {
@@ -112,6 +134,7 @@ impl Arguments {
         input.interval = checked_rate(self.rate.or(table.interval).unwrap_or(input.interval), &table.topic)?;
         let schema = |path: Option<PathBuf>| path.map(|path| Schema::read(&path)).transpose();
         (input.schema, input.key_schema) = (schema(table.schema)?, schema(table.key_schema)?);
+        input.json_encoding = self.json_encoding.or(table.json_encoding);
         self.headers(table.headers)?.iter().for_each(|(name, value)| input.add_header(name, value));
         Ok(input)
     }
@@ -188,10 +211,12 @@ impl Arguments {
 
     pub(super) fn setup(&self, file: &TrialFile) -> Result<Setup, String> {
         let is_ordered = self.ordered || file.is_ordered;
+        let (services, mut inputs) = (self.services(file)?, self.input_tables(file)?);
         let mut setup = Setup {
-            services: self.services(file)?,
-            inputs: self
-                .input_tables(file)?
+            services,
+            schemas: self.other_schemas(&mut inputs)?,
+            compatibility: self.compatibility.unwrap_or_default(),
+            inputs: inputs
                 .into_iter()
                 .map(|table| self.input(table, is_ordered))
                 .collect::<Result<_, _>>()?,

@@ -2,10 +2,13 @@
 
 use serde_json::Value;
 
+use super::{Json, items};
 use crate::walk::{Budget, Mismatch};
 
-pub(crate) fn check(schema: &Value, value: &Value) -> Result<(), Mismatch> {
-    walk(schema, schema, value, 0, &mut Budget::default())
+impl Json {
+    pub(crate) fn check(&self, value: &Value) -> Result<(), Mismatch> {
+        walk(&self.schema, &self.schema, value, 0, &mut Budget::default())
+    }
 }
 
 fn walk(
@@ -15,7 +18,8 @@ fn walk(
     depth: usize,
     budget: &mut Budget,
 ) -> Result<(), Mismatch> {
-    budget.spend(depth, 0)?;
+    let lists = ["type", "enum", "required"].map(|keyword| items(&schema[keyword]).len());
+    budget.spend(depth, lists.iter().sum::<usize>() + schema["$ref"].as_str().map_or(0, str::len))?;
     let mut inner = |schema, value| walk(root, schema, value, depth + 1, budget);
     // Before the draft of 2019, the keywords beside a reference do not count.
     if let Some(reference) = schema["$ref"].as_str() {
