@@ -165,7 +165,7 @@ fn config(
         "DELETE" => store.set_level(subject, None).map(|()| before),
         "PUT" => {
             let invalid = |why: String| Refusal(42203, format!("Invalid configuration: {why}"));
-            let mut given: Map<_, _> =
+            let mut given: Map<String, Value> =
                 serde_json::from_slice(body).map_err(|error| invalid(error.to_string()))?;
             let level = given.remove("compatibility").unwrap_or_default();
             if let Some((key, _)) = given.iter().find(|(_, value)| !value.is_null() && **value != false) {

@@ -58,7 +58,7 @@ impl Store {
             .iter()
             .map(|one| Ok((&one.name, self.version(&one.subject, one.version)?.id)));
         let inlined = (source.format() == Format::Avro).then(|| guid(BTreeMap::new()));
-        Ok(Identity { guid: guid(ids.collect::<Result<_, _>>()?), inlined })
+        Ok(Identity { guid: guid(ids.collect::<Result<_, Refusal>>()?), inlined })
     }
 
     /// `None` for a schema that an earlier release accepted, and this one does not.

@@ -1,5 +1,7 @@
 //! From Avro's binary encoding to plain JSON.
 
+use std::thread;
+
 use apache_avro::Schema;
 use apache_avro::reader::datum::GenericDatumReader;
 use apache_avro::types::Value as Datum;
@@ -11,21 +13,49 @@ use super::{Avro, Types, twos_complement};
 use crate::walk::Budget;
 use crate::{MAX_DEPTH, MAX_VALUES};
 
+/// The most levels that the library's decoder enters. A union and a name are levels of their own.
+const LEVELS: usize = MAX_DEPTH * 3 / 2;
+/// Without optimisation, that decoder takes 36 kB of stack for each level. Only so many are safe on the caller's thread.
+const SHALLOW_LEVELS: usize = 16;
+const STACK_BYTES: usize = LEVELS * (100 << 10);
+
 impl Avro {
     pub(crate) fn decode(&self, mut bytes: &[u8]) -> Option<Value> {
         if self.is_raw() {
             return Some(String::from_utf8_lossy(bytes).into());
         }
         let physical = self.physical.get_or_init(|| {
-            // These limits hold for the whole process. By default they are 512 MiB and 32 levels, of which a name is one.
+            // These limits hold for the whole process. By default they are 512 MiB and 32 levels.
             max_allocation_bytes(MAX_VALUES * size_of::<(String, Datum)>());
-            max_decode_recursion_depth(MAX_DEPTH * 3 / 2);
+            max_decode_recursion_depth(LEVELS);
             // With logical types, the library refuses what Avro for Java writes, such as any text as a `uuid`.
             Schema::parse(without_logical_types(&self.outline)).ok()
         });
-        let reader = GenericDatumReader::builder(physical.as_ref()?).build().ok()?;
-        let datum = reader.read_value(&mut bytes).ok().filter(|_| bytes.is_empty())?;
+        let physical = physical.as_ref()?;
+        let mut read = || {
+            let reader = GenericDatumReader::builder(physical).build().ok()?;
+            reader.read_value(&mut bytes).ok().filter(|_| bytes.is_empty())
+        };
+        let datum = match is_within(physical, SHALLOW_LEVELS) {
+            true => read(),
+            false => thread::scope(|scope| {
+                thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, read).ok()?.join().ok()?
+            }),
+        }?;
         plain(&self.types().ok()?, &self.schema, datum, 0, &mut Budget::default())
+    }
+}
+
+/// Whether no value of the schema has more than so many levels. A name may lead to any depth.
+fn is_within(schema: &Schema, levels: usize) -> bool {
+    let inner = |schema| levels > 0 && is_within(schema, levels - 1);
+    match schema {
+        Schema::Ref { .. } => false,
+        Schema::Array(array) => inner(&array.items),
+        Schema::Map(map) => inner(&map.types),
+        Schema::Union(union) => union.variants().iter().all(inner),
+        Schema::Record(record) => record.fields.iter().all(|field| inner(&field.schema)),
+        _ => true,
     }
 }
 

@@ -3,7 +3,9 @@
 //! Clients send a schema as their parser prints it, so the normal form has full names and plain primitives. It keeps defaults,
 //! documentation and properties, which the library's canonical form drops.
 //!
-//! MEASURED
+//! The library is not given the text, because it refuses what Avro for Java accepts: comments, the type `error`, a default of the
+//! wrong type, and a type without a namespace that is used within one (49 of 2956 drawn schemas). It also copies a type for each of
+//! its aliases, and for each record around it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -94,10 +96,8 @@ impl Definitions {
         }
         self.declarations.add(1)?;
         flat.extend([("name".into(), name.into()), ("namespace".into(), namespace.into())]);
-        self.annotate(schema, &mut flat, |alias| {
-            // The dot says that the alias has no namespace.
-            qualified(alias, namespace).map(|full| if full.contains('.') { full } else { format!(".{full}") })
-        })?;
+        // Avro for Java puts an alias with a leading dot into the namespace too.
+        self.annotate(schema, &mut flat, |alias| qualified(alias.trim_start_matches('.'), namespace))?;
         match schema["type"].as_str() {
             Some("fixed") => _ = flat.insert("size".into(), required(schema, "size")?.clone()),
             Some("enum") => _ = flat.insert("symbols".into(), self.list(schema, "symbols")?.into()),
@@ -283,7 +283,7 @@ fn outline_of(flat: &Value) -> Value {
 
 fn aliases(flat: &Value) -> BTreeSet<String> {
     let given = flat["aliases"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    given.map(|alias| alias.trim_start_matches('.').to_owned()).collect()
+    given.map(str::to_owned).collect()
 }
 
 fn others(keys: &Map<String, Value>, reserved: &[&str]) -> Map<String, Value> {

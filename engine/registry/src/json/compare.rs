@@ -115,10 +115,10 @@ fn basic(reader: &Value, writer: &Value, depth: usize, budget: &mut Budget) -> R
 }
 
 fn object(reader: &Value, writer: &Value, depth: usize, budget: &mut Budget) -> Result<(), Mismatch> {
-    let [needed, given] =
+    let [mut needed, given] =
         [reader, writer].map(|schema| items(&schema["required"]).iter().filter_map(Value::as_str));
     let given: BTreeSet<_> = given.collect();
-    if let Some(name) = needed.into_iter().find(|name| !given.contains(name)) {
+    if let Some(name) = needed.find(|name| !given.contains(name)) {
         return Err(match reader["properties"][name].get("default") {
             Some(_) => changed("default").within(name),
             None => Mismatch::new("the reader requires it, and the writer does not").within(name),

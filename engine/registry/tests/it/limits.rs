@@ -31,7 +31,7 @@ fn an_expensive_schema_is_refused_with_its_limit() {
         ("PROTOBUF", proto(format!("package {}a;", "a.".repeat(50))), "50 parts"),
         ("PROTOBUF", proto(format!("message {long} {{").repeat(3) + "}}}"), "500 bytes"),
         ("PROTOBUF", proto(format!("message A {{ {} }}", "A a=1;".repeat(many))), "20000 types"),
-        ("PROTOBUF", proto(format!("message A {{ {} }}", "A a=1;".repeat(4000))), "'A.a' is defined twice"),
+        ("PROTOBUF", proto(format!("message A {{ {} }}", "A a=1;".repeat(4000))), "conflicts with field 'a'"),
         ("PROTOBUF", proto("message A { reserved 1 to 9, 9; }".to_owned()), "9 is reserved twice"),
         ("AVRO", record(&format!("{}.A", long.repeat(3)), []).to_string(), "500 bytes"),
         (
