@@ -282,7 +282,7 @@ pub enum Event {
     ConnectionClosed { client_id: Option<String>, reason: String },
     /// The authorizer has denied a request, or a part of it. Only on a served node.
     Denied { what: String, is_of_nodes: bool },
-    /// Another node has refused this one's login or certificate, or the other way round. Only on a served node.
+    /// Another node has refused this one's login, certificate or authorization settings, or the other way round. Only on a served node.
     PeerRefused { cause: String },
     /// Comes before [`Event::Recovered`] if the log has records: the last one is of this epoch. That tells which log it is, if
     /// the process ended before a cut was on disk.

@@ -4,7 +4,7 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
+use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::sync::Semaphore;
+use tribunal_security::http::Admission;
 
 use crate::board::Board;
 use crate::text;
@@ -26,6 +27,8 @@ const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
 pub struct Server {
     listener: TcpListener,
     address: SocketAddr,
+    /// The name that scrapers on loopback use. Those on other machines may know this one by any name.
+    host: Option<String>,
 }
 
 impl Server {
@@ -38,14 +41,17 @@ impl Server {
     /// A connection serves one request, within this time.
     pub const CONNECTION_TIME_MAX: Duration = Duration::from_secs(30);
 
-    /// Opens the port. Nothing is answered yet.
+    /// Opens the port at `HOST:PORT`. Nothing is answered yet.
     ///
     /// # Errors
     /// If the address cannot be resolved or listened on.
-    pub fn bind(address: impl ToSocketAddrs) -> io::Result<Server> {
-        let listener = TcpListener::bind(address)?;
+    pub fn bind(given: &str) -> io::Result<Server> {
+        let listener = TcpListener::bind(given)?;
         listener.set_nonblocking(true)?;
-        Ok(Server { address: listener.local_addr()?, listener })
+        let address = listener.local_addr()?;
+        let host =
+            given.rsplit_once(':').filter(|_| address.ip().is_loopback()).map(|(host, _)| host.to_owned());
+        Ok(Server { listener, address, host })
     }
 
     /// Where it listens.
@@ -61,21 +67,23 @@ impl Server {
     pub fn start(self, board: Board) -> io::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let listener = runtime.block_on(async { tokio::net::TcpListener::from_std(self.listener) })?;
-        let serve = move || runtime.block_on(accept(listener, board));
+        let admission = Admission { host: self.host, token: None };
+        let serve = move || runtime.block_on(accept(listener, board, admission));
         std::thread::Builder::new().name("metrics".to_owned()).spawn(serve).map(drop)
     }
 }
 
-async fn accept(listener: tokio::net::TcpListener, board: Board) {
+async fn accept(listener: tokio::net::TcpListener, board: Board, admission: Admission) {
     let room = Arc::new(Semaphore::new(Server::CONNECTIONS_MAX));
     while let Ok(place) = Arc::clone(&room).acquire_owned().await {
         let Ok((stream, _)) = listener.accept().await else {
             tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;
             continue;
         };
-        let board = board.clone();
-        let service =
-            service_fn(move |request| std::future::ready(Ok::<_, Infallible>(answer(&request, &board))));
+        let (board, admission) = (board.clone(), admission.clone());
+        let service = service_fn(move |request| {
+            std::future::ready(Ok::<_, Infallible>(answer(&request, &board, &admission)))
+        });
         let connection = http1::Builder::new()
             .keep_alive(false)
             .timer(TokioTimer::new())
@@ -90,8 +98,10 @@ async fn accept(listener: tokio::net::TcpListener, board: Board) {
     }
 }
 
-fn answer<B>(request: &Request<B>, board: &Board) -> Response<String> {
+fn answer<B>(request: &Request<B>, board: &Board, admission: &Admission) -> Response<String> {
+    let admitted = admission.check(|name| request.headers().get(name).map(HeaderValue::as_bytes));
     let (status, body) = match (request.method(), request.uri().path()) {
+        _ if let Err(refusal) = admitted => (StatusCode::FORBIDDEN, format!("{}\n", refusal.message)),
         (&Method::GET | &Method::HEAD, "/metrics") => (StatusCode::OK, board.text()),
         (_, "/metrics") => (StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned()),
         _ => (StatusCode::NOT_FOUND, "The metrics are at /metrics.\n".to_owned()),

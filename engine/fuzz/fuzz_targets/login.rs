@@ -29,6 +29,8 @@ static SASL: LazyLock<Arc<Sasl>> = LazyLock::new(|| {
         ("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER"),
         ("listener.name.l.plain.sasl.jaas.config", "m required user_a=\"9fe1c2d07b5a4e3f8d6c\";"),
         ("sasl.oauthbearer.jwks.endpoint.url", &format!("file://{}", keys.display())),
+        ("sasl.oauthbearer.expected.audience", "kafka"),
+        ("sasl.oauthbearer.expected.issuer", "us"),
     ]);
     let listener = ListenerSettings { name: "l", protocol: "SASL_PLAINTEXT", file: &file, of_nodes: None }.listener();
     listener.expect("valid settings").sasl.expect("SASL")

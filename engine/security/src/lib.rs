@@ -5,6 +5,7 @@
 
 pub mod authority;
 mod client;
+pub mod http;
 pub mod jaas;
 mod login;
 mod scram;

@@ -74,8 +74,9 @@ def encoded(part):
     return base64.urlsafe_b64encode(part if isinstance(part, bytes) else json.dumps(part).encode()).decode().rstrip("=")
 
 
-def token(user, seconds=600, key="ca.key"):
-    signed = f"{encoded({'alg': 'RS256', 'kid': 'k'})}.{encoded({'sub': user, 'exp': int(time.time()) + seconds})}"
+def token(user, seconds=600, key="ca.key", issuer="shop"):
+    claims = {"sub": user, "exp": int(time.time()) + seconds, "aud": "kafka", "iss": issuer}
+    signed = f"{encoded({'alg': 'RS256', 'kid': 'k'})}.{encoded(claims)}"
     signature = subprocess.run(["openssl", "dgst", "-sha256", "-sign", FOLDER / key], input=signed.encode(), capture_output=True, check=True)
     return f"{signed}.{encoded(signature.stdout)}"
 
@@ -225,6 +226,8 @@ class Nodes(Served):
             "listener.name.clients.sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
             "listener.name.CLIENTS.plain.sasl.jaas.config": f'{MODULES}.plain.PlainLoginModule required user_ann="planted-2";',
             "sasl.oauthbearer.jwks.endpoint.url": key_set(),
+            "sasl.oauthbearer.expected.audience": "kafka",
+            "sasl.oauthbearer.expected.issuer": "shop",
             "connections.max.reauth.ms": 2000,
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users": "User:server;User:node;User:app",
@@ -254,9 +257,9 @@ class Nodes(Served):
         ann = {**login, "sasl.mechanism": "PLAIN", "sasl.username": "ann", "sasl.password": "planted-2"}
         self.assertEqual([write(ann, "orders"), write(ann, "salaries")], [None, DENIED])
         self.assertEqual(write({**ann, "sasl.username": "planted-3"}, "orders"), KafkaError._AUTHENTICATION)
-        tokens = [token("ann"), token("bob"), token("ann", -60), token("ann", key="other.key")]
+        tokens = [token("ann"), token("bob"), token("ann", -60), token("ann", key="other.key"), token("app", issuer="other")]
         bearers = [{**login, "sasl.mechanism": "OAUTHBEARER", "oauth_cb": lambda _, text=text: (text, time.time() + 600)} for text in tokens]
-        self.assertEqual([write(bearer, "orders") for bearer in bearers], [None, DENIED, KafkaError._AUTHENTICATION, KafkaError._AUTHENTICATION])
+        self.assertEqual([write(bearer, "orders") for bearer in bearers], [None, DENIED, *[KafkaError._AUTHENTICATION] * 3])
 
         # Sessions have ended by now, those of the followers too.
         consumer = reader(ann, "orders")

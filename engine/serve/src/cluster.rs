@@ -25,7 +25,7 @@ use super::controllers;
 use super::members::{self, Member, Process, ServeError};
 use super::properties::{Given, Origin, Problem, ServerProperties};
 use super::secure::{self, SecurePlan};
-use super::settings;
+use super::{private, settings};
 
 /// Everything listens here, and clients are told so literally: `localhost` may be another address (`::1`).
 const LOOPBACK: &str = "127.0.0.1";
@@ -34,6 +34,9 @@ const LOOPBACK: &str = "127.0.0.1";
 /// in microseconds: Kafka's second would only be a second without a controller. Losing a leader is judged by
 /// `controller.quorum.fetch.timeout.ms`, as ever.
 const ELECTION_TIMEOUT_MS: &str = "50";
+
+/// The file of the schema registry, in a cluster's data.
+pub const SCHEMAS_FILE: &str = "schemas.jsonl";
 
 /// Maximum length of a rack's name, in bytes.
 const RACK_BYTES_MAX: usize = 255;
@@ -172,7 +175,7 @@ impl ClusterPlan {
         Ok(ClusterPlan { racks, ..self })
     }
 
-    /// Opens directories and ports. Nothing is started, and nothing that was there is changed.
+    /// Opens directories and ports, and makes the files of a secured cluster private. Nothing is started.
     ///
     /// # Errors
     /// The first obstacle.
@@ -244,6 +247,9 @@ impl ClusterPlan {
             open.members.push(Member { directory, processes });
         }
         controllers::write_down(&root, count)?;
+        if self.secure.is_some() {
+            restrict(&root).map_err(ServeError::System)?;
+        }
         Ok(open)
     }
 
@@ -327,6 +333,21 @@ fn judge_profile(brokers: u16) -> Vec<(&'static str, String)> {
 /// Where a broker has its data.
 pub(super) fn broker_folder(root: &Path, id: u16) -> PathBuf {
     root.join(format!("broker-{id}"))
+}
+
+/// Keeps other users out of a cluster's files. The directory itself stays as it is if it also has files of the user.
+fn restrict(root: &Path) -> io::Result<()> {
+    let nodes: Vec<PathBuf> = (1..=ClusterPlan::BROKERS_MAX).map(|id| broker_folder(root, id)).collect();
+    let others =
+        [controllers::FILE, secure::MARK, secure::DIRECTORY, SCHEMAS_FILE].map(|name| root.join(name));
+    nodes.iter().try_for_each(|node| private::restrict_node(node))?;
+    others.iter().try_for_each(|other| private::restrict(other))?;
+    if fs::read_dir(root)?.flatten().all(|entry| nodes.iter().chain(&others).any(|own| *own == entry.path()))
+    {
+        // It may be a volume of another owner. It shows nothing but these names.
+        _ = private::restrict(root);
+    }
+    Ok(())
 }
 
 /// Refuses what cannot be a cluster's directory: a file, what this user may not read, and what one node has or lies in that.

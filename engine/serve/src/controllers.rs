@@ -18,7 +18,7 @@ use super::members::ServeError;
 /// Controllers of a new cluster, if it has as many brokers.
 const CONTROLLERS: u16 = 3;
 /// Holds the number and nothing else.
-const FILE: &str = "controllers";
+pub(super) const FILE: &str = "controllers";
 
 /// How many there are; `wanted` if the cluster is new and somebody said so.
 pub(super) fn count(root: &Path, brokers: u16, wanted: Option<u16>) -> Result<u16, ServeError> {

@@ -74,7 +74,9 @@ pub fn hear_at(bootstrap: &[Endpoint]) -> EventListener {
     let (roles, denials) = (Mutex::new(BTreeMap::new()), Mutex::new(BTreeSet::new()));
     Arc::new(move |name, fact| match fact {
         Ok(event) if is_repeated(&roles, name, event) => debug!("{name}: {event}"),
-        Ok(Event::Denied { what, .. }) if is_known(&denials, what) => debug!("{name}: {what}"),
+        Ok(Event::Denied { what, .. } | Event::PeerRefused { cause: what }) if is_known(&denials, what) => {
+            debug!("{name}: {what}");
+        }
         Ok(event) => write(name, event, &broker),
         Err(trouble) => error!("{name}: {trouble}"),
     })
@@ -91,7 +93,7 @@ fn is_repeated(roles: &Mutex<BTreeMap<String, String>>, name: &str, event: &Even
     roles.insert(name.to_owned(), said.clone()).is_some_and(|before| before == said)
 }
 
-/// Whether a denial is among the latest ones. A client may ask again many times a second.
+/// Whether a denial or a refusal is among the latest ones. A client or a node may ask again many times a second.
 fn is_known(denials: &Mutex<BTreeSet<String>>, what: &str) -> bool {
     const KEPT: usize = 1000;
     let mut denials = denials.lock().unwrap_or_else(PoisonError::into_inner);

@@ -101,7 +101,7 @@ impl Said {
                 }
                 !said.is_ready
             }
-            Event::MetadataAwaited { .. } | Event::QuorumLost { .. } => {
+            Event::MetadataAwaited { .. } | Event::QuorumLost { .. } | Event::PeerRefused { .. } => {
                 locked(said).is_explained = true;
                 false
             }

@@ -17,14 +17,15 @@ use tribunal_security::authority::Authority;
 use tribunal_security::random;
 use tribunal_security::server::{ListenerSettings, StoredKeys};
 
+use super::private;
 use super::properties::{Problem, ServerProperties};
 use super::security::{STANDARD_AUTHORIZER, SecuritySettings};
 use super::security_names::{self, ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS};
 
 /// The directory in a cluster's data, unless the user names another.
-const DIRECTORY: &str = "secure";
+pub(super) const DIRECTORY: &str = "secure";
 /// In a cluster's data: the fingerprint of its users, and on the next line where they were.
-const MARK: &str = "secured-by";
+pub(super) const MARK: &str = "secured-by";
 pub(super) const PROTOCOL: &str = "SASL_SSL";
 
 /// Nodes log in as the first. Its salt in the metadata is the fingerprint, which tells that these users were stored.
@@ -34,6 +35,7 @@ const APP: &str = "app";
 const USERS_FILE: &str = "users.properties";
 const CA_FILE: &str = "ca.crt";
 const SERVER_FILE: &str = "server.pem";
+const CONTROL_FILE: &str = "control.header";
 const KEY_SET: &str = "sasl.oauthbearer.jwks.endpoint.url";
 
 /// What the user has chosen of a secured cluster.
@@ -47,8 +49,15 @@ pub(super) struct SecurePlan {
 
 /// Other security settings are those of another cluster, and have no effect.
 fn is_chosen(name: &str) -> bool {
-    let oauth =
-        ["jwks.endpoint.url", "expected.audience", "expected.issuer", "sub.claim.name", "clock.skew.seconds"];
+    let oauth = [
+        "jwks.endpoint.url",
+        "expected.audience",
+        "expected.issuer",
+        "allow.unverified.audience",
+        "allow.unverified.issuer",
+        "sub.claim.name",
+        "clock.skew.seconds",
+    ];
     [
         AUTHORIZER,
         SUPER_USERS,
@@ -79,6 +88,14 @@ impl SecurePlan {
             })
         });
         let mut authorizer = authorizer.map_err(|problem| vec![problem])?;
+        if chosen.file.contains_key(KEY_SET) {
+            // A mistake in these settings is found before any file is written.
+            let mut file = chosen.file.clone();
+            file.insert("sasl.enabled.mechanisms".to_owned(), "OAUTHBEARER".to_owned());
+            let tokens =
+                ListenerSettings { name: PROTOCOL, protocol: "SASL_PLAINTEXT", file: &file, of_nodes: None };
+            tokens.listener().map_err(|why| vec![chosen.problem("", why)])?;
+        }
         authorizer.super_users.extend([USERS[0], ADMIN].map(str::to_owned));
         Ok(SecurePlan { directory, authorizer, settings: chosen.file })
     }
@@ -103,6 +120,7 @@ impl SecurePlan {
                 fill(&mut file, &root.join(MARK), &format!("{fingerprint}\n{}\n", directory.display()))?;
             }
         }
+        secured.restrict()?;
         let security = self.security(&secured).map_err(io::Error::other)?;
         let credentials = secured.users.iter().flat_map(|user| {
             [ScramMechanism::Sha256, ScramMechanism::Sha512]
@@ -221,6 +239,7 @@ impl User {
 pub struct Secured {
     directory: PathBuf,
     users: Vec<User>,
+    control_token: String,
 }
 
 impl std::fmt::Debug for Secured {
@@ -236,7 +255,11 @@ impl Secured {
         #[cfg(unix)]
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
         builder.recursive(true).create(directory)?;
-        let mut secured = Secured { directory: directory.to_owned(), users: Vec::new() };
+        let mut secured = Secured {
+            directory: directory.to_owned(),
+            users: Vec::new(),
+            control_token: base36(&random::<32>()),
+        };
         if !directory.join(USERS_FILE).exists() {
             if fs::read_dir(directory)?.next().is_some() {
                 return Err(io::Error::other(
@@ -295,6 +318,27 @@ impl Secured {
         let mut file = options.write(true).create_new(true).open(&temporary)?;
         fill(&mut file, &temporary, text)?;
         fs::rename(temporary, self.directory.join(name))
+    }
+
+    /// Keeps other users out of a directory that the user has made, or has copied with its keys.
+    fn restrict(&self) -> io::Result<()> {
+        private::restrict(&self.directory)?;
+        let files = [USERS_FILE, CA_FILE, SERVER_FILE, &format!("{ADMIN}.pem"), &format!("{APP}.pem")];
+        files.iter().try_for_each(|name| private::restrict(&self.directory.join(name)))
+    }
+
+    /// What a request to the control port must have. Each start has a new one.
+    #[must_use]
+    pub fn control_token(&self) -> &str {
+        &self.control_token
+    }
+
+    /// Writes that token as an HTTP header. `curl -H @FILE` reads it, so that no command line has the token.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub fn write_control_header(&self) -> io::Result<()> {
+        self.write(CONTROL_FILE, &format!("Authorization: Bearer {}\n", self.control_token))
     }
 
     /// Writes each user's settings for Java (`.properties`), and for librdkafka and kcat (`.conf`). Returns the directory.

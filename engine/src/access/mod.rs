@@ -5,6 +5,7 @@
 //! rights, except where a request means more than it names: a fetch session, and a subscription by pattern.
 
 pub(crate) mod acls;
+pub(crate) mod agreement;
 pub(crate) mod credentials;
 pub(crate) mod envelope;
 mod requests;

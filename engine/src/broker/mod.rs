@@ -59,7 +59,7 @@ pub use self::coordinator::partition_of_group;
 pub use self::lost_logs::LostLogs;
 pub use self::metadata_noted::{UnfitMetadata, read_committed_metadata};
 pub use self::whole_logs::WholeLogs;
-use crate::access::Guard;
+use crate::access::{Guard, agreement};
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::error::ErrorCode;
@@ -391,7 +391,10 @@ impl Broker {
                     metadata: self.metadata_fetch.applied().unwrap_or(Offset::NONE),
                     level: &|name| self.image.feature_level_under(self.settings.variant, name),
                 };
-                let response = api_versions(context.api_version, &request, reached);
+                let mut response = api_versions(context.api_version, &request, reached);
+                let name = || format!("broker-{}", self.settings.node);
+                response.agreement =
+                    agreement::answer(&self.settings.config, name, &request.introduction, effects);
                 effects.respond(&context, response.into());
             }
             Request::Metadata(request) => {

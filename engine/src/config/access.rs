@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::message::{Acl, ScramCredential, ScramMechanism};
+use crate::message::{Acl, Introduction, ScramCredential, ScramMechanism};
 
 /// The part of a node's security that its state machine decides. TLS and logins are the shell's.
 #[derive(Clone, Default, PartialEq, Debug)]
@@ -24,4 +24,13 @@ pub struct Authorizer {
     pub super_users: BTreeSet<String>,
     /// `allow.everyone.if.no.acl.found`.
     pub allows_without_acl: bool,
+}
+
+impl Authorizer {
+    /// How a node with this authorizer, or without one, introduces itself to the nodes that it calls.
+    pub(crate) fn introduction(authorizer: Option<&Authorizer>, node: String) -> Introduction {
+        let Authorizer { super_users, allows_without_acl } = authorizer.cloned().unwrap_or_default();
+        let super_users = super_users.into_iter().collect();
+        Introduction { node, has_authorizer: authorizer.is_some(), allows_without_acl, super_users }
+    }
 }

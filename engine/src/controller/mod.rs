@@ -36,7 +36,7 @@ mod voters;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::access::{acls, credentials, out_of_turn};
+use crate::access::{acls, agreement, credentials, out_of_turn};
 use crate::config::{BrokerConfig, Properties, TopicConfig};
 use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::error::ErrorCode;
@@ -227,7 +227,10 @@ impl Controller {
                     metadata: self.quorum.high_watermark(),
                     level: &|name| self.image().feature_level_under(self.settings.variant, name),
                 };
-                let response = api_versions(context.api_version, &request, reached);
+                let mut response = api_versions(context.api_version, &request, reached);
+                let name = || format!("controller-{}", self.settings.node);
+                response.agreement =
+                    agreement::answer(&self.settings.config, name, &request.introduction, effects);
                 return effects.respond(&context, response.into());
             }
             Request::DescribeCluster(request) => {

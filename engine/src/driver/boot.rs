@@ -123,7 +123,7 @@ async fn recover_broker<P: Platform>(
         put_back(platform.disk(), mark.as_ref()).await;
     }
     let frame_bytes_max = settings.config.socket_request_max_bytes;
-    let limits = ConnectionLimits::of(&settings.config);
+    let (limits, access) = (ConnectionLimits::of(&settings.config), settings.config.access.clone());
     let name = format!("broker-{}", settings.node);
     let broker = Broker::new(settings, logs)
         .with_previous_epoch(previous_epoch)
@@ -135,7 +135,7 @@ async fn recover_broker<P: Platform>(
         .with_committed_metadata(committed)
         .with_recovery_points(points);
     let node = Node::new(platform, broker, Listener::Broker, name, frame_bytes_max, observer);
-    Ok((Box::new(node.with_connection_limits(limits)), mark))
+    Ok((Box::new(node.with_connection_limits(limits).with_access(access.as_deref())), mark))
 }
 
 /// Leaves the mark of the last clean stop on the disk again.
@@ -172,10 +172,10 @@ async fn recover_controller<P: Platform>(
     let quorum = Quorum::recover(platform.disk(), settings.quorum()).await?;
     let (name, frame_bytes_max) =
         (format!("controller-{}", settings.node), settings.config.socket_request_max_bytes);
-    let limits = ConnectionLimits::of(&settings.config);
+    let (limits, access) = (ConnectionLimits::of(&settings.config), settings.config.access.clone());
     let controller = Controller::new(settings, quorum);
     let node = Node::new(platform, controller, Listener::Controller, name, frame_bytes_max, observer);
-    Ok(Box::new(node.with_connection_limits(limits)))
+    Ok(Box::new(node.with_connection_limits(limits).with_access(access.as_deref())))
 }
 
 /// The partitions whose logs are on the disk. Folders that only have the name of a log are set aside.

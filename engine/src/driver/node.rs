@@ -19,10 +19,11 @@ use super::peer::{Outgoing, Peer, converse};
 use super::platform::{Clock, Network, Platform, Spawner, Work};
 use super::preparing::Preparing;
 use super::shutdown::ShutdownSignal;
+use crate::config::access::{AccessConfig, Authorizer};
 use crate::event::Event;
 use crate::id::{ConnectionId, Endpoint, NodeId};
 use crate::machine::{Effect, Effects, Input, Lane, Machine};
-use crate::message::Listener;
+use crate::message::{Introduction, Listener};
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Duration, Instant, Now};
 
@@ -109,6 +110,7 @@ pub struct Node<P: Platform, M: Machine> {
     platform: P,
     machine: M,
     name: String,
+    introduction: Option<Introduction>,
     frame_bytes_max: usize,
     limits: ConnectionLimits,
     listener: Listener,
@@ -143,6 +145,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             platform,
             machine,
             name,
+            introduction: None,
             frame_bytes_max,
             limits: ConnectionLimits::none(),
             listener,
@@ -163,6 +166,13 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
     #[must_use]
     pub fn with_connection_limits(mut self, limits: ConnectionLimits) -> Self {
         self.limits = limits;
+        self
+    }
+
+    /// Calls only nodes that have these authorization settings too.
+    pub(super) fn with_access(mut self, access: Option<&AccessConfig>) -> Self {
+        self.introduction =
+            access.map(|access| Authorizer::introduction(access.authorizer.as_ref(), self.name.clone()));
         self
     }
 
@@ -386,13 +396,20 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
     }
 
     fn peer(&mut self, to: NodeId, lane: Lane) -> &Peer {
-        let (platform, inbox, name) = (&self.platform, &self.inbox, &self.name);
+        let (platform, inbox, name, introduction) =
+            (&self.platform, &self.inbox, &self.name, &self.introduction);
         self.peers.get_or_insert_with(&(to, lane), || {
             let peer = Peer::new();
             let security =
                 platform.network().security().map(|all| all.of_lane(lane).clone()).unwrap_or_default();
-            let conversation =
-                converse(platform.clone(), peer.clone(), inbox.clone(), name.clone(), security);
+            let conversation = converse(
+                platform.clone(),
+                peer.clone(),
+                inbox.clone(),
+                name.clone(),
+                security,
+                introduction.clone(),
+            );
             platform.spawner().spawn("peer", conversation);
             peer
         })

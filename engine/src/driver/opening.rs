@@ -11,8 +11,8 @@ use crate::driver::{Clock as _, Network, Platform};
 use crate::error::ErrorCode;
 use crate::id::{CorrelationId, Endpoint};
 use crate::message::{
-    ApiKey, ApiVersionsRequest, ApiVersionsResponse, Request, Response, SaslAuthenticateRequest,
-    SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
+    ApiKey, ApiVersionsRequest, ApiVersionsResponse, Introduction, Request, Response,
+    SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use crate::time::{Duration, Instant};
 use crate::wire::{RequestHeader, client_version, decode_response, encode_request};
@@ -171,13 +171,8 @@ impl<P: Platform> Opening<'_, P> {
 
     /// Asks for the broker's versions: with version 3, and with version 0 if the broker does not know that (KIP-511).
     async fn agree(&self, stream: &mut Stream<P>) -> Result<ApiVersionsResponse, ConnectionError> {
-        let request = ApiVersionsRequest {
-            client_software_name: "tribunal".to_owned(),
-            client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-            ..ApiVersionsRequest::default()
-        };
         for version in [API_VERSIONS_FIRST, 0] {
-            let response: ApiVersionsResponse = self.ask(stream, request.clone(), version).await?;
+            let response: ApiVersionsResponse = self.ask(stream, api_versions(), version).await?;
             match response.error {
                 ErrorCode::None => return Ok(response),
                 ErrorCode::UnsupportedVersion => {}
@@ -185,6 +180,27 @@ impl<P: Platform> Opening<'_, P> {
             }
         }
         Err(ConnectionError::Unsupported(ApiKey::ApiVersions))
+    }
+
+    /// Makes sure that another node has the authorization settings of this one. The connection has logged in, and has no requests.
+    pub(crate) async fn introduce(
+        &self,
+        stream: &mut Stream<P>,
+        own: &Introduction,
+    ) -> Result<(), ConnectionError> {
+        let request = ApiVersionsRequest { introduction: own.clone(), ..api_versions() };
+        let ApiVersionsResponse { agreement, .. } = self.ask(stream, request, API_VERSIONS_FIRST).await?;
+        if !agreement.difference.is_empty() {
+            return Err(ConnectionError::Refused(agreement.difference.replace(char::is_control, "?")));
+        }
+        if own.has_authorizer && !agreement.is_compared {
+            return Err(ConnectionError::Refused(format!(
+                "{} has an authorizer, and does not work with the node at {}, which does not say whether it has one. Upgrade \
+                 that node to this release. If it has this release, give both nodes the same `listener.security.protocol.map`",
+                own.node, self.endpoint
+            )));
+        }
+        Ok(())
     }
 
     /// The listener's response to a mechanism; `None` if it has no SASL.
@@ -278,6 +294,14 @@ impl<P: Platform> Opening<'_, P> {
         let finding = format!("its listener requires a login with {}", listed(&response));
         (response.error == ErrorCode::UnsupportedSaslMechanism)
             .then(|| self.wrong_protocol(encrypts, true, &finding))
+    }
+}
+
+fn api_versions() -> ApiVersionsRequest {
+    ApiVersionsRequest {
+        client_software_name: "tribunal".to_owned(),
+        client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
+        ..ApiVersionsRequest::default()
     }
 }
 

@@ -20,7 +20,7 @@ use super::opening::{ConnectionError, Opened, Opening, Timeouts};
 use super::platform::{Clock, Network, Platform, receive_frame, send_all};
 use crate::id::{CorrelationId, Endpoint};
 use crate::machine::{CallError, CallToken, Input};
-use crate::message::{Request, Response};
+use crate::message::{Introduction, Request, Response};
 use crate::time::{Duration, Instant};
 use crate::wire::{self, Heading};
 
@@ -103,6 +103,8 @@ struct Open<S> {
 struct Caller {
     client_id: String,
     security: Security,
+    /// The authorization settings that the other process must have too. A simulated process has none.
+    introduction: Option<Introduction>,
     /// Why its last connection was refused, if it was.
     refusal: Option<String>,
 }
@@ -117,7 +119,7 @@ pub async fn call_once<P: Platform>(
     security: Security,
     request: Request,
 ) -> Result<Response, String> {
-    let mut caller = Caller { client_id: "tribunal".to_owned(), security, refusal: None };
+    let mut caller = Caller { client_id: "tribunal".to_owned(), security, introduction: None, refusal: None };
     let mut call = Outgoing { endpoint, token: CallToken(0), request, deadline: Instant::START };
     let outcome = exchange(platform, &mut None, &mut call, &mut caller, &mut BytesMut::new()).await;
     outcome.map(|(response, _)| response).map_err(|error| caller.refusal.unwrap_or_else(|| error.to_string()))
@@ -130,8 +132,9 @@ pub(super) async fn converse<P: Platform>(
     inbox: Mailbox<Mail>,
     client_id: String,
     security: Security,
+    introduction: Option<Introduction>,
 ) {
-    let (mut caller, mut told) = (Caller { client_id, security, refusal: None }, None);
+    let (mut caller, mut told) = (Caller { client_id, security, introduction, refusal: None }, None);
     let mut open: Option<Open<<P::Network as Network>::Stream>> = None;
     let mut sent = BytesMut::new();
     let mut alarm = Alarm::new(platform.clock().clone());
@@ -213,23 +216,28 @@ async fn exchange<P: Platform>(
 async fn connect<P: Platform>(
     platform: &P,
     endpoint: &Endpoint,
-    Caller { client_id, security, refusal }: &mut Caller,
+    Caller { client_id, security, introduction, refusal }: &mut Caller,
 ) -> Result<(<P::Network as Network>::Stream, Option<Instant>), CallError> {
-    if !P::Network::ENCRYPTS || security.tls().is_none() && security.credentials().is_none() {
-        let connected = platform.clock().timeout(CONNECT_WITHIN, platform.network().connect(endpoint)).await;
-        return connected.flatten().map(|stream| (stream, None)).map_err(|_| CallError::Unreachable);
-    }
     let timeouts = Timeouts { connect: CONNECT_WITHIN, request: CONNECT_WITHIN };
-    match (Opening { platform, endpoint, client_id, security, timeouts }).open().await {
-        Ok(Opened { stream, next_login, .. }) => {
-            *refusal = None;
-            Ok((stream, next_login))
+    let opening = Opening { platform, endpoint, client_id, security, timeouts };
+    let mut refused = |error| {
+        if let ConnectionError::Refused(cause) = error {
+            *refusal = Some(cause);
         }
-        Err(error) => {
-            if let ConnectionError::Refused(cause) = error {
-                *refusal = Some(cause);
-            }
-            Err(CallError::Unreachable)
-        }
+        CallError::Unreachable
+    };
+    let (mut stream, next_login) = if !P::Network::ENCRYPTS
+        || security.tls().is_none() && security.credentials().is_none()
+    {
+        let connected = platform.clock().timeout(CONNECT_WITHIN, platform.network().connect(endpoint)).await;
+        (connected.flatten().map_err(|_| CallError::Unreachable)?, None)
+    } else {
+        let Opened { stream, next_login, .. } = opening.open().await.map_err(&mut refused)?;
+        (stream, next_login)
+    };
+    if let Some(introduction) = introduction {
+        opening.introduce(&mut stream, introduction).await.map_err(refused)?;
     }
+    *refusal = None;
+    Ok((stream, next_login))
 }

@@ -177,7 +177,7 @@ apis! {
     DescribeGroups = 15, 0..=6, 5, [Broker], DescribeGroupsRequest => DescribeGroupsResponse;
     ListGroups = 16, 0..=5, 3, [Broker], ListGroupsRequest => ListGroupsResponse;
     // After 0, the messages of a login come without a header.
-    SaslHandshake = 17, 1..=1, NEVER, [Broker, Controller], SaslHandshakeRequest => SaslHandshakeResponse;
+    SaslHandshake = 17, 0..=1, NEVER, [Broker, Controller], SaslHandshakeRequest => SaslHandshakeResponse;
     ApiVersions = 18, 0..=5, 3, [Broker, Controller], ApiVersionsRequest => ApiVersionsResponse;
     // 2 is the lowest of Kafka 4.
     CreateTopics = 19, 2..=7, 5, [Broker, Controller], CreateTopicsRequest => CreateTopicsResponse;

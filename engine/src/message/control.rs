@@ -11,7 +11,7 @@ use crate::codec::{
 use crate::epoch::{BrokerEpoch, LeaderEpoch, PartitionEpoch};
 use crate::error::ErrorCode;
 use crate::id::{DirectoryId, Endpoint, IncarnationId, NodeId, PartitionIndex, TopicId, TopicName};
-use crate::message::{ConfigSource, Operations};
+use crate::message::{Agreement, ConfigSource, Introduction, Operations};
 use crate::offset::Offset;
 use crate::time::Duration;
 
@@ -26,6 +26,8 @@ pub struct ApiVersionsRequest {
     pub cluster_id: Option<String>,
     /// The node it believes to speak to, or NONE (version 5 on).
     pub node: NodeId,
+    /// The authorization settings of a served node that calls another (version 3 on).
+    pub introduction: Introduction,
 }
 
 /// The answer to ApiVersions.
@@ -41,6 +43,8 @@ pub struct ApiVersionsResponse {
     pub features_epoch: Offset,
     /// The features in use: lowest and highest level are the same (version 3 on).
     pub features: Vec<Feature>,
+    /// The response to the request's introduction (version 3 on).
+    pub agreement: Agreement,
 }
 
 /// A feature of a cluster, and the versions of it.
@@ -436,7 +440,9 @@ pub struct AlteredPartition {
 }
 
 wire! {
-    ApiVersionsRequest { client_software_name: 3.., client_software_version: 3.., cluster_id: 5.., node: 5.. }
+    ApiVersionsRequest {
+        client_software_name: 3.., client_software_version: 3.., cluster_id: 5.., node: 5.. ; 10_000 = introduction in 3..
+    }
     ApiRange { key, min, max }
     MetadataResponse throttled(3..) {
         brokers via brokers_of_metadata, cluster_id: 2.., controller: 1.., topics, authorized_operations: 8..=10,
@@ -476,7 +482,12 @@ impl Wire for ApiVersionsResponse {
         // Here the highest level comes first.
         let turned = |feature: &Feature| (feature.name.clone(), (feature.max, feature.min));
         let mut features: Vec<Levels> = self.features.iter().map(turned).map(Levels).collect();
-        io.tags(&mut [(0, true, &mut supported), (1, true, &mut epoch), (2, true, &mut features)])?;
+        io.tags(&mut [
+            (0, true, &mut supported),
+            (1, true, &mut epoch),
+            (2, true, &mut features),
+            (10_000, true, &mut self.agreement),
+        ])?;
         if io.fills() {
             self.supported_features = supported;
             self.features_epoch = epoch.0;

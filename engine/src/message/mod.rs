@@ -21,6 +21,7 @@ mod group_admin;
 mod group_offsets;
 mod group_refusal;
 mod groups;
+mod introduction;
 mod leadership;
 mod merge;
 mod producer;
@@ -92,6 +93,7 @@ pub use groups::{
     JoinGroupRequest, JoinGroupResponse, JoinedMember, LeaveGroupRequest, LeaveGroupResponse, LeavingMember,
     LeftMember, SyncGroupRequest, SyncGroupResponse,
 };
+pub use introduction::{Agreement, Introduction};
 pub use leadership::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ElectLeadersRequest,
     ElectLeadersResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,

@@ -58,15 +58,14 @@ pub fn advertised(listener: Listener) -> Vec<ApiRange> {
     ranges(listener, false)
 }
 
-/// The same, and on a served node also the APIs of security. librdkafka looks for version 0 of SaslHandshake, too, and sends 1.
+/// The same, and on a served node also the APIs of security.
 fn ranges(listener: Listener, has_security: bool) -> Vec<ApiRange> {
     let serves = |key: &ApiKey| {
         served_by(*key).contains(&listener) && !is_silent(*key) && (has_security || !key.is_of_security())
     };
     let range = |key: ApiKey| {
         let (min, max) = supported_versions(key).into_inner();
-        let is_from_0 = matches!(key, ApiKey::Produce | ApiKey::SaslHandshake);
-        ApiRange { key: key.code(), min: if is_from_0 { 0 } else { min }, max }
+        ApiRange { key: key.code(), min: if key == ApiKey::Produce { 0 } else { min }, max }
     };
     ApiKey::ALL.into_iter().filter(serves).map(range).collect()
 }
@@ -124,6 +123,7 @@ pub(crate) fn api_versions(
             .filter(|(_, level)| *level > 0)
             .map(|(name, level)| feature(name, level, level))
             .collect(),
+        ..ApiVersionsResponse::default()
     }
 }
 

@@ -119,6 +119,8 @@ struct Connection<'s> {
     broker: NodeId,
     witness: Option<Witness<'s>>,
     login: Login<'s>,
+    /// After version 0 of SaslHandshake, the messages of a login have no header. The gateway turns them into requests.
+    is_bare: bool,
     has_logged_in: &'s Cell<bool>,
 }
 
@@ -134,7 +136,9 @@ pub(crate) async fn serve(shared: &Shared, stream: TcpStream, door: &ClientPorts
     if let Some(stream) = door.open(shared, stream, &far, broker).await {
         let (near, has_logged_in) = (Near::new(shared, door.client, stream, opened), &Cell::new(false));
         let witness = door.client.map(|client| Witness::new(&near, client));
-        Connection { near, far, door, broker, witness, login: Login::Idle, has_logged_in }.serve().await;
+        Connection { near, far, door, broker, witness, login: Login::Idle, is_bare: false, has_logged_in }
+            .serve()
+            .await;
     }
     count(-1);
 }
@@ -166,16 +170,18 @@ impl Connection<'_> {
     /// `None` closes the connection.
     async fn serve_request(&mut self) -> Option<()> {
         let (frame, arrived) = self.near.next_request(&self.far).await?;
+        let was_bare = self.is_bare;
+        let frame = logins::with_header(frame, &mut self.is_bare);
         let decoded = wire::decode_request(frame.clone());
         if let (Some(witness), Ok((_, Request::Produce(produce)))) = (&self.witness, &decoded) {
             witness.writes(produce, arrived);
         }
         self.travel(true).await;
-        if frame.starts_with(&ApiKey::SaslHandshake.code().to_be_bytes()) && self.door.tls.is_none() {
-            let old =
-                || decoded.is_err().then(|| Mismatch::Mechanism("version 0 of SaslHandshake".to_owned()));
-            let mismatch = if self.door.logins.is_some() { old() } else { Some(Mismatch::Sasl) };
-            mismatch.into_iter().for_each(|mismatch| self.near.shared.mismatch(self.door.client, mismatch));
+        if frame.starts_with(&ApiKey::SaslHandshake.code().to_be_bytes())
+            && self.door.tls.is_none()
+            && self.door.logins.is_none()
+        {
+            self.near.shared.mismatch(self.door.client, Mismatch::Sasl);
         }
         // The broker decides what becomes of a request that cannot be decoded.
         let Ok((header, request)) = decoded else {
@@ -221,7 +227,12 @@ impl Connection<'_> {
             self.has_logged_in.set(true);
             self.near.shared.observe(self.door.client, |own| own.has_logged_in = true);
         }
-        let frame = self.encoded(&header, response, &body);
+        self.is_bare &= logins::outcome(&response).is_none();
+        let frame = match response {
+            Response::SaslAuthenticate(last) if was_bare && last.error.is_error() => return None,
+            Response::SaslAuthenticate(next) if was_bare => framed(&next.message),
+            response => self.encoded(&header, response, &body),
+        };
         // A client that is gone may have sent more.
         _ = self.near.write(&frame).await;
         (login != Some(false)).then_some(())

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures_util::future::select;
 use hyper::body::{Body as _, Incoming};
-use hyper::header::{CONTENT_TYPE, HOST, HeaderMap, HeaderValue, ORIGIN};
+use hyper::header::{CONTENT_TYPE, HeaderValue, WWW_AUTHENTICATE};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tribunal_engine::driver::watch;
+use tribunal_security::http::Admission;
 
 use crate::stage::TICK;
 use crate::{Address, sleep, spawn, within};
@@ -69,17 +70,19 @@ pub fn problem(status: u16, text: &str) -> Reply {
     (status, json!({ "error": text }))
 }
 
-/// Serves a port on this thread, and returns its number. 0 takes a free one.
+/// Serves a port on this thread, and returns its number. 0 takes a free one. With a `token`, each request must have it.
 ///
 /// # Errors
 /// If the port cannot be used.
 pub async fn serve(
     address: &Address,
     port: u16,
+    token: Option<&str>,
     handle: impl AsyncFn(Call) -> Reply + 'static,
 ) -> io::Result<u16> {
     let (listener, handle) = (TcpListener::bind((address.listen, port)).await?, Rc::new(handle));
-    let host: Rc<str> = address.advertised.as_str().into();
+    let admission =
+        Rc::new(Admission { host: Some(address.advertised.clone()), token: token.map(str::to_owned) });
     let (port, room) = (listener.local_addr()?.port(), std::sync::Arc::new(Semaphore::new(CONNECTIONS_MAX)));
     spawn(async move {
         while let Ok(place) = std::sync::Arc::clone(&room).acquire_owned().await {
@@ -89,11 +92,11 @@ pub async fn serve(
             };
             let (handle, phase) = (Rc::clone(&handle), watch::Sender::new(Phase::Receiving));
             let stalled = stalled(phase.subscribe());
-            let host = Rc::clone(&host);
+            let admission = Rc::clone(&admission);
             let service = service_fn(move |request| {
-                let (handle, phase, host) = (Rc::clone(&handle), phase.clone(), Rc::clone(&host));
+                let (handle, phase, admission) = (Rc::clone(&handle), phase.clone(), Rc::clone(&admission));
                 async move {
-                    let call = read(request, &host).await;
+                    let call = read(request, &admission).await;
                     phase.send_replace(Phase::Handling);
                     let (status, body) = match call {
                         Ok(call) => handle(call).await,
@@ -104,6 +107,9 @@ pub async fn serve(
                     *response.status_mut() =
                         StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
                     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+                    if response.status() == StatusCode::UNAUTHORIZED {
+                        response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+                    }
                     Ok::<_, Infallible>(response)
                 }
             });
@@ -121,27 +127,11 @@ pub async fn serve(
     Ok(port)
 }
 
-/// Browsers add these headers, and a page that has pointed its own name at loopback has that name as the host.
-fn is_from_a_page(headers: &HeaderMap, advertised: &str) -> bool {
-    let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    let name = host.trim_end_matches(|one: char| one.is_ascii_digit()).strip_suffix(':').unwrap_or(host);
-    !["127.0.0.1", "localhost", advertised]
-        .iter()
-        .any(|own| own.eq_ignore_ascii_case(name.trim_matches(['[', ']'])))
-        || headers.contains_key(ORIGIN)
-        || headers.get("sec-fetch-site").is_some_and(|site| site != "none")
-}
-
-async fn read(request: Request<Incoming>, host: &str) -> Result<Call, Reply> {
+async fn read(request: Request<Incoming>, admission: &Admission) -> Result<Call, Reply> {
     let (head, mut incoming) = request.into_parts();
-    if is_from_a_page(&head.headers, host) {
-        return Err(problem(
-            403,
-            &format!(
-                "requests from web pages are refused; use {host} as the host, and send no Origin header"
-            ),
-        ));
-    }
+    admission
+        .check(|name| head.headers.get(name).map(HeaderValue::as_bytes))
+        .map_err(|refusal| problem(refusal.status, &refusal.message))?;
     let mut body = Vec::new();
     while let Some(frame) = poll_fn(|context| Pin::new(&mut incoming).poll_frame(context)).await {
         let frame = frame.map_err(|error| problem(400, &format!("cannot read the body: {error}")))?;

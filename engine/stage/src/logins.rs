@@ -4,8 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::{Bytes, BytesMut};
 use tribunal_engine::error::ErrorCode;
-use tribunal_engine::message::{Request, Response, SaslAuthenticateResponse, SaslHandshakeResponse};
+use tribunal_engine::id::CorrelationId;
+use tribunal_engine::message::{
+    ApiKey, Request, Response, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeResponse,
+};
+use tribunal_engine::wire::{self, RequestHeader};
 use tribunal_security::random;
 use tribunal_security::server::{Acceptor, Exchange, ListenerSettings, Progress, Sasl, StoredKeys};
 
@@ -46,6 +51,30 @@ pub(crate) fn refusal(why: &str) -> Response {
     let (error, error_message) =
         (ErrorCode::SaslAuthenticationFailed, Some(format!("Authentication failed: {why}")));
     SaslAuthenticateResponse { error, error_message, ..Default::default() }.into()
+}
+
+/// A frame as a client with version 1 of SaslHandshake would have sent it. Version 0 sets `is_bare`: until the login ends, each
+/// frame is then a message of the mechanism, without a header.
+pub(crate) fn with_header(frame: Bytes, is_bare: &mut bool) -> Bytes {
+    let (header, request) = if *is_bare {
+        let header = RequestHeader {
+            key: ApiKey::SaslAuthenticate,
+            version: 0,
+            correlation: CorrelationId(0),
+            client_id: None,
+        };
+        (header, SaslAuthenticateRequest { message: frame }.into())
+    } else if wire::api_and_version(&frame) == Some((ApiKey::SaslHandshake.code(), 0))
+        && let Ok((header, request)) = wire::decode_request(frame.clone())
+    {
+        *is_bare = true;
+        (RequestHeader { version: 1, ..header }, request)
+    } else {
+        return frame;
+    };
+    let mut encoded = BytesMut::new();
+    wire::encode_request(&header, &request, &mut encoded);
+    encoded.freeze().slice(size_of::<i32>()..)
 }
 
 /// Whether a response ends a login, and whether that has succeeded. Only the last message of SCRAM is not empty.

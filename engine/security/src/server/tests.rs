@@ -113,37 +113,94 @@ fn the_user_in_a_scram_listeners_jaas_gets_in_only_where_nodes_log_in_with_it() 
     );
 }
 
-#[test]
+fn token_key(seed: u8) -> Ed25519KeyPair {
+    Ed25519KeyPair::from_seed_unchecked(&[seed; 32]).unwrap()
+}
+
+/// A key set with the first [`token_key`], and its URL.
 #[expect(clippy::disallowed_methods, reason = "the key set is in a file")]
+fn key_set() -> (tempfile::NamedTempFile, String) {
+    let (file, x) =
+        (tempfile::NamedTempFile::new().unwrap(), URL_SAFE_NO_PAD.encode(token_key(1).public_key()));
+    std::fs::write(
+        &file,
+        json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "k", "x": x}]}).to_string(),
+    )
+    .unwrap();
+    let url = format!("file://{}", file.path().display());
+    (file, url)
+}
+
+/// How a login ends with a token in whose header (0) or claims (1) one field is changed.
+fn with_token(sasl: &Sasl, key: &Ed25519KeyPair, (part, name, value): (usize, &str, Value)) -> String {
+    let mut parts = [
+        json!({"alg": "EdDSA", "kid": "k"}),
+        json!({"sub": "ann", "exp": 1060, "aud": ["x", "kafka"], "iss": "us"}),
+    ];
+    parts[part][name] = value;
+    let signed = parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
+    let message = format!(
+        "n,,\u{1}auth=Bearer {signed}.{}\u{1}\u{1}",
+        URL_SAFE_NO_PAD.encode(key.sign(signed.as_bytes()))
+    );
+    let mut exchange = sasl.begin("OAUTHBEARER").unwrap();
+    match exchange.next(message.as_bytes(), NOW).unwrap() {
+        Progress::Done { user, session, .. } => format!("{user} for {session:?}"),
+        _ => exchange.next(&[1], NOW).unwrap_err().cause,
+    }
+}
+
+#[test]
+fn tokens_need_an_expected_issuer_and_audience_or_their_opt_outs() {
+    let (_file, url) = key_set();
+    let start = |settings: &str| {
+        let own = settings.split_whitespace().filter_map(|setting| setting.split_once('='));
+        let own: Vec<_> = own.map(|(name, value)| (format!("sasl.oauthbearer.{name}"), value)).collect();
+        let mut pairs =
+            vec![("sasl.enabled.mechanisms", "OAUTHBEARER"), ("sasl.oauthbearer.jwks.endpoint.url", &url)];
+        pairs.extend(own.iter().map(|(name, value)| (name.as_str(), *value)));
+        listener("SASL_PLAINTEXT", None, &pairs).map(|listener| listener.sasl.unwrap())
+    };
+    for (settings, expected) in [
+        ("", "needs `sasl.oauthbearer.expected.audience`"),
+        ("expected.issuer=us expected.audience=,", "needs `sasl.oauthbearer.expected.audience`"),
+        ("expected.issuer=us allow.unverified.issuer=true", "allow.unverified.audience=true"),
+        ("expected.audience=kafka", "needs `sasl.oauthbearer.expected.issuer`"),
+        ("expected.audience=kafka expected.issuer=", "allow.unverified.issuer=true"),
+        (
+            "allow.unverified.audience=true allow.unverified.issuer=false",
+            "needs `sasl.oauthbearer.expected.issuer`",
+        ),
+        ("expected.audience=kafka allow.unverified.issuer=yes", "must be true or false"),
+    ] {
+        let refusal = start(settings).err().unwrap_or_default();
+        assert!(refusal.contains(expected), "{settings}: {refusal}");
+    }
+    let opt_outs = "allow.unverified.audience=true allow.unverified.issuer=TRUE";
+    for (settings, admitted) in [
+        ("expected.audience=kafka expected.issuer=us", [false, false]),
+        ("expected.audience=kafka allow.unverified.issuer=true", [false, true]),
+        ("allow.unverified.audience=true expected.issuer=us", [true, false]),
+        (opt_outs, [true, true]),
+        (&format!("{opt_outs} expected.audience=kafka expected.issuer=us"), [false, false]),
+    ] {
+        let sasl = start(settings).unwrap();
+        let admits =
+            |claim| with_token(&sasl, &token_key(1), (1, claim, json!("foreign"))).starts_with("ann for");
+        assert_eq!(["aud", "iss"].map(admits), admitted, "{settings}");
+    }
+}
+
+#[test]
 fn a_token_needs_a_known_signature_and_valid_claims() {
-    let [key, stranger] = [[1; 32], [2; 32]].map(|seed| Ed25519KeyPair::from_seed_unchecked(&seed).unwrap());
-    let file = tempfile::NamedTempFile::new().unwrap();
-    let public =
-        json!({"kty": "OKP", "crv": "Ed25519", "kid": "k", "x": URL_SAFE_NO_PAD.encode(key.public_key())});
-    std::fs::write(&file, json!({"keys": [public]}).to_string()).unwrap();
+    let ([key, stranger], (_file, url)) = ([1, 2].map(token_key), key_set());
     let sasl = sasl(&[
         ("sasl.enabled.mechanisms", "OAUTHBEARER"),
-        ("sasl.oauthbearer.jwks.endpoint.url", &format!("file://{}", file.path().display())),
+        ("sasl.oauthbearer.jwks.endpoint.url", &url),
         ("sasl.oauthbearer.expected.audience", "kafka,other"),
         ("listener.name.in.sasl.oauthbearer.expected.issuer", "us"),
     ]);
-    let verify = |key: &Ed25519KeyPair, (part, name, value): (usize, &str, Value)| {
-        let mut parts = [
-            json!({"alg": "EdDSA", "kid": "k"}),
-            json!({"sub": "ann", "exp": 1060, "aud": ["x", "kafka"], "iss": "us"}),
-        ];
-        parts[part][name] = value;
-        let signed = parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
-        let message = format!(
-            "n,,\u{1}auth=Bearer {signed}.{}\u{1}\u{1}",
-            URL_SAFE_NO_PAD.encode(key.sign(signed.as_bytes()))
-        );
-        let mut exchange = sasl.begin("OAUTHBEARER").unwrap();
-        match exchange.next(message.as_bytes(), NOW).unwrap() {
-            Progress::Done { user, session, .. } => format!("{user} for {session:?}"),
-            _ => exchange.next(&[1], NOW).unwrap_err().cause,
-        }
-    };
+    let verify = |key: &Ed25519KeyPair, change: (usize, &str, Value)| with_token(&sasl, key, change);
     assert_eq!(verify(&key, (1, "aud", json!("other"))), "ann for Some(60s)");
     assert!(verify(&stranger, (1, "aud", json!("other"))).starts_with("no key"));
     for (change, expected) in [

@@ -17,8 +17,9 @@ const KEY_SET: &str = "sasl.oauthbearer.jwks.endpoint.url";
 /// What a token must say, and who must have signed it.
 pub(super) struct Tokens {
     keys: PathBuf,
+    /// Empty only with `allow.unverified.audience`.
     audiences: Vec<String>,
-    takes_any_audience: bool,
+    /// None only with `allow.unverified.issuer`.
     issuer: Option<String>,
     user_claim: String,
     skew_seconds: u32,
@@ -27,20 +28,35 @@ pub(super) struct Tokens {
 impl Tokens {
     pub(super) fn new(settings: &ListenerSettings<'_>) -> Result<Tokens, String> {
         settings.only_kafkas("sasl.oauthbearer.jwt.validator.class", Some("oauthbearer"))?;
-        let get = |name: &str| settings.of_mechanism("oauthbearer", name).or(settings.get(name));
+        let get = |name: &str| {
+            settings
+                .of_mechanism("oauthbearer", name)
+                .or(settings.get(name))
+                .filter(|value| !value.is_empty())
+        };
         let keys = get(KEY_SET).and_then(file_of_url).ok_or_else(|| {
             format!("OAUTHBEARER needs the issuer's keys in a file: set `{KEY_SET}` to file:///PATH")
         })?;
         let audiences = get("sasl.oauthbearer.expected.audience").into_iter().flat_map(|all| all.split(','));
         let tokens = Tokens {
             keys,
-            audiences: audiences.map(|one| one.trim().to_owned()).collect(),
-            takes_any_audience: get("sasl.oauthbearer.allow.unverified.audience")
-                .is_some_and(|value| value.eq_ignore_ascii_case("true")),
+            audiences: audiences.map(str::trim).filter(|one| !one.is_empty()).map(str::to_owned).collect(),
             issuer: get("sasl.oauthbearer.expected.issuer").map(str::to_owned),
             user_claim: get("sasl.oauthbearer.sub.claim.name").unwrap_or("sub").to_owned(),
             skew_seconds: settings.number("sasl.oauthbearer.clock.skew.seconds", 30)?,
         };
+        for (claim, is_expected) in
+            [("audience", !tokens.audiences.is_empty()), ("issuer", tokens.issuer.is_some())]
+        {
+            let opt_out = format!("sasl.oauthbearer.allow.unverified.{claim}");
+            let takes_any = get(&opt_out).map_or(Ok(false), |value| value.to_lowercase().parse());
+            if !takes_any.map_err(|_| format!("`{opt_out}` must be true or false"))? && !is_expected {
+                return Err(format!(
+                    "OAUTHBEARER needs `sasl.oauthbearer.expected.{claim}`, because the keys of `{KEY_SET}` may also sign \
+                     tokens for other services. Set it, or accept any {claim} with {opt_out}=true"
+                ));
+            }
+        }
         tokens.keys().map(|_| tokens)
     }
 
@@ -79,11 +95,8 @@ impl Tokens {
             return Err("the token is not valid yet".to_owned());
         }
         let named = claims["aud"].as_array().map_or(std::slice::from_ref(&claims["aud"]), Vec::as_slice);
-        let is_for_us = match &self.audiences[..] {
-            [] => self.takes_any_audience || claims["aud"].is_null(),
-            ours => named.iter().any(|one| ours.iter().any(|our| one == our)),
-        };
-        if !is_for_us {
+        if !self.audiences.is_empty() && !named.iter().any(|one| self.audiences.iter().any(|our| one == our))
+        {
             return Err("the token's audience is not in `sasl.oauthbearer.expected.audience`".to_owned());
         }
         if self.issuer.as_ref().is_some_and(|issuer| claims["iss"] != *issuer) {

@@ -15,7 +15,13 @@ use crate::members::{self, Member, Process, ServeError};
 use crate::{bootstrap, settings};
 
 impl NodePlan {
-    /// Opens the directory and the ports. Nothing is started, and nothing that was there is changed.
+    /// Whether the node has TLS, SASL or an authorizer.
+    #[must_use]
+    pub fn is_secured(&self) -> bool {
+        self.security.is_secured()
+    }
+
+    /// Opens the directory and the ports, and makes the files of a secured node private. Nothing is started.
     ///
     /// # Errors
     /// The first obstacle.
@@ -30,6 +36,7 @@ impl NodePlan {
         let bootstrap::Quorum { cluster_id, voters } = self.quorum()?;
         let identity = Identity { cluster_id: cluster_id.clone(), node: self.node };
         let directory = DataDirectory::open(&self.directory, &identity)?;
+        self.security.protect(directory.path()).map_err(ServeError::System)?;
         let mut processes = Vec::new();
         if let Some((listening, listener)) = self.controller.as_ref().zip(controller) {
             let settings = ControllerSettings {

@@ -1,6 +1,9 @@
 //! The security protocol of each listener of a node, and how the node connects to others.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Write as _};
+use std::path::Path;
 
 use tribunal_engine::config::Properties;
 use tribunal_engine::config::access::AccessConfig;
@@ -8,9 +11,13 @@ use tribunal_engine::driver::ProcessSecurity;
 use tribunal_security::Security;
 use tribunal_security::server::{ListenerSecurity, ListenerSettings};
 
+use crate::private;
 use crate::properties::{Given, Problem, ServerProperties};
 use crate::security::SecuritySettings;
 use crate::security_names::{self, AUTHORIZER, is_setting};
+
+/// In the directory of a node that has run with an authorizer.
+const MARK: &str = "requires-authorizer";
 
 /// The listeners that a node has or connects to.
 pub(super) struct Names<'a> {
@@ -93,6 +100,35 @@ impl NodeSecurity {
             self.to_brokers = listener.client()?;
         }
         Ok(())
+    }
+
+    /// Whether the node has an authorizer, or has or uses a listener with TLS or SASL.
+    pub(super) fn is_secured(&self) -> bool {
+        self.access.names_clients
+    }
+
+    /// Makes the directory of a secured node private, and refuses to open it without the authorizer that it had. Other nodes would
+    /// not work with this one, but a single controller needs none of them to change the metadata for anybody.
+    pub(super) fn protect(&self, directory: &Path) -> io::Result<()> {
+        let mark = directory.join(MARK);
+        let cannot_use = |error| io::Error::other(format!("cannot use {}: {error}", mark.display()));
+        match (self.access.authorizer.is_some(), mark.try_exists().map_err(cannot_use)?) {
+            (false, true) => {
+                return Err(io::Error::other(format!(
+                    "this node has run with an authorizer, and now `{AUTHORIZER}` is not set; set it again. To let every user do \
+                     everything, stop all nodes, remove the setting from each, and delete {} and the same file of the other nodes",
+                    mark.display()
+                )));
+            }
+            (true, false) => {
+                let mut file = File::create(&mark).map_err(cannot_use)?;
+                let written =
+                    writeln!(file, "While this file exists, the node does not start without {AUTHORIZER}.");
+                written.and_then(|()| file.sync_all()).map_err(cannot_use)?;
+            }
+            _ => {}
+        }
+        if self.is_secured() { private::restrict_node(directory) } else { Ok(()) }
     }
 
     /// For a process with these listeners.

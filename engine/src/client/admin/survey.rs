@@ -76,8 +76,7 @@ impl<P: Platform> Admin<P> {
         let request = ApiVersionsRequest {
             client_software_name: "tribunal".to_owned(),
             client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-            cluster_id: None,
-            node: NodeId::NONE,
+            ..ApiVersionsRequest::default()
         };
         Outcome::of_read(self.ask(None, request).await)
     }

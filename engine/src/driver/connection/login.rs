@@ -5,18 +5,18 @@
 use std::io;
 use std::sync::Arc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::{BufMut as _, Bytes, BytesMut};
 use tokio::sync::oneshot;
 use tribunal_security::server::{Acceptor, Exchange, Failure, LOGIN_TIME_MAX, Progress, Sasl, StoredKeys};
 
 use super::{Closed, Connection, End, OpenRequests};
 use crate::driver::node::Mail;
-use crate::driver::platform::{Clock, Network, receive};
+use crate::driver::platform::{Clock, Network, receive, send_all};
 use crate::error::ErrorCode;
 use crate::machine::{Access, Input};
 use crate::message::{
-    ApiKey, Request, Response, SaslAuthenticateResponse, SaslHandshakeResponse, ScramCredential,
-    ScramCredentials, ScramMechanism,
+    ApiKey, ApiVersionsRequest, Introduction, Request, Response, SaslAuthenticateResponse,
+    SaslHandshakeResponse, ScramCredential, ScramCredentials, ScramMechanism,
 };
 use crate::time::{Duration, Instant};
 use crate::wire::{self, Heading};
@@ -100,7 +100,10 @@ impl<N: Network, C: Clock> Connection<N, C> {
         loop {
             let (header, request) = self.next_of_login(sasl, first.take(), &mut wire).await?;
             let response: Response = match (request, &mut login) {
-                (request @ Request::ApiVersions(_), None) if !std::mem::replace(&mut has_versions, true) => {
+                (Request::ApiVersions(asked), None) if !std::mem::replace(&mut has_versions, true) => {
+                    // Nobody learns anything about the authorization settings before a login.
+                    let request =
+                        ApiVersionsRequest { introduction: Introduction::default(), ..asked }.into();
                     let context = self.context(header, wire.client_id.clone());
                     self.inbox
                         .send(Mail::Input { input: Input::Request { context, request }, received: None });
@@ -113,19 +116,24 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     let name = sasl.mechanisms().find(|name| *name == asked.mechanism).filter(is_same);
                     login = name.and_then(|name| Some((name, sasl.begin(name)?)));
                     let mechanisms = sasl.mechanisms().map(str::to_owned).collect();
-                    if login.is_none() {
+                    let Some((mechanism, exchange)) = &mut login else {
                         let response =
                             SaslHandshakeResponse { error: ErrorCode::UnsupportedSaslMechanism, mechanisms };
                         return self
                             .fail(
                                 sasl,
-                                (header, response.into()),
+                                Some((header, response.into())),
                                 "it has asked for another mechanism",
                                 wire.reply,
                             )
                             .await;
+                    };
+                    let response = SaslHandshakeResponse { error: ErrorCode::None, mechanisms }.into();
+                    if header.version == 0 {
+                        self.send(header, response, wire.reply).await?;
+                        return self.exchange_bare(sasl, mechanism, exchange, wire).await;
                     }
-                    SaslHandshakeResponse { error: ErrorCode::None, mechanisms }.into()
+                    response
                 }
                 (Request::SaslAuthenticate(asked), Some((mechanism, exchange))) => {
                     match self.take_message(mechanism, exchange, &asked.message).await? {
@@ -135,13 +143,39 @@ impl<N: Network, C: Clock> Connection<N, C> {
                             let (error, error_message) = (ErrorCode::SaslAuthenticationFailed, Some(message));
                             let response =
                                 SaslAuthenticateResponse { error, error_message, ..Default::default() };
-                            return self.fail(sasl, (header, response.into()), &cause, wire.reply).await;
+                            return self
+                                .fail(sasl, Some((header, response.into())), &cause, wire.reply)
+                                .await;
                         }
                     }
                 }
                 _ => return Err(Some(format!("its {:?} is out of turn in a login", header.key))),
             };
             self.send(header, response, wire.reply).await?;
+        }
+    }
+
+    /// After version 0 of SaslHandshake, each message of the mechanism is a frame without a header. Such a frame cannot have an
+    /// error, so a failed login only closes the connection.
+    async fn exchange_bare(
+        &mut self,
+        sasl: &Sasl,
+        mechanism: &'static str,
+        exchange: &mut Exchange<'_>,
+        wire: Wire<'_>,
+    ) -> Result<(), End> {
+        loop {
+            let message = self.next_frame(sasl, wire.received).await?;
+            let (response, is_done) = match self.take_message(mechanism, exchange, &message).await? {
+                Ok(progress) => progress,
+                Err(Failure { cause, .. }) => return self.fail(sasl, None, &cause, wire.reply).await,
+            };
+            wire.reply.put_u32(u32::try_from(response.message.len()).unwrap_or(u32::MAX));
+            wire.reply.put_slice(&response.message);
+            send_all::<N>(&mut self.stream, wire.reply).await.map_err(|_| None)?;
+            if is_done {
+                return Ok(());
+            }
         }
     }
 
@@ -199,6 +233,18 @@ impl<N: Network, C: Clock> Connection<N, C> {
         })
     }
 
+    async fn next_frame(&mut self, sasl: &Sasl, received: &mut BytesMut) -> Result<Bytes, End> {
+        loop {
+            let split = wire::split_frame(received, sasl.request_bytes_max);
+            if let Some(frame) = split.map_err(|error| Some(format!("before a login: {error}")))? {
+                return Ok(frame);
+            }
+            if !matches!(receive::<N>(&mut self.stream, received).await, Ok(1..)) {
+                return Err(None);
+            }
+        }
+    }
+
     /// The next request, if it can be part of a login. No other is decoded.
     async fn next_of_login(
         &mut self,
@@ -207,14 +253,9 @@ impl<N: Network, C: Clock> Connection<N, C> {
         wire: &mut Wire<'_>,
     ) -> Result<(Heading, Request), End> {
         loop {
-            let split = first
-                .take()
-                .map_or_else(|| wire::split_frame(wire.received, sasl.request_bytes_max), |it| Ok(Some(it)));
-            let Some(frame) = split.map_err(|error| Some(format!("before a login: {error}")))? else {
-                match receive::<N>(&mut self.stream, wire.received).await {
-                    Ok(1..) => continue,
-                    _ => return Err(None),
-                }
+            let frame = match first.take() {
+                Some(frame) => frame,
+                None => self.next_frame(sasl, wire.received).await?,
             };
             let key = wire::api_and_version(&frame).and_then(|(key, _)| ApiKey::from_code(key));
             if !matches!(key, Some(ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate)) {
@@ -239,12 +280,14 @@ impl<N: Network, C: Clock> Connection<N, C> {
     async fn fail(
         &mut self,
         sasl: &Sasl,
-        (header, response): (Heading, Response),
+        response: Option<(Heading, Response)>,
         cause: &str,
         reply: &mut BytesMut,
     ) -> Result<(), End> {
         self.alarm.clock().sleep(sasl.failure_delay).await;
-        _ = self.send(header, response, reply).await;
+        if let Some((header, response)) = response {
+            _ = self.send(header, response, reply).await;
+        }
         let from = self.address.map(|address| format!(" from {address}")).unwrap_or_default();
         Err(Some(format!("its login{from} has failed: {cause}")))
     }

@@ -26,7 +26,7 @@ pub const META: &str = "meta.properties";
 const META_ASIDE: &str = "meta.properties.tmp";
 const LOCK: &str = ".lock";
 /// What the system has in the root of a disk.
-const LOST_AND_FOUND: &str = "lost+found";
+pub const LOST_AND_FOUND: &str = "lost+found";
 /// Beside a metadata log that began anew in a directory that had one.
 const VOTER_ID: &str = "voter.id";
 const VOTER_ID_ASIDE: &str = "voter.id.tmp";

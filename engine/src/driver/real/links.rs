@@ -63,6 +63,7 @@ pub(super) fn status(path: &Path) -> io::Result<fs::Metadata> {
 }
 
 /// Whether a folder is called like the log of a partition: `orders-0`.
-pub(super) fn is_log_name(name: &str) -> bool {
+#[must_use]
+pub fn is_log_name(name: &str) -> bool {
     name.rsplit_once('-').is_some_and(|(topic, index)| !topic.is_empty() && index.parse::<u32>().is_ok())
 }

@@ -33,14 +33,14 @@ use std::panic::AssertUnwindSafe;
 use std::rc::Rc;
 
 pub use clock::RealClock;
-pub use directory::{CLEAN_SHUTDOWN, DataDirectory, Identity, META, OpenError};
+pub use directory::{CLEAN_SHUTDOWN, DataDirectory, Identity, LOST_AND_FOUND, META, OpenError};
 pub use disk::FileDisk;
 pub use entropy::{incarnation, seed};
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 pub use input::{FileLimit, PIPE_WAIT_MAX};
 pub use limits::raise_file_limit;
-pub use links::BrokenLink;
+pub use links::{BrokenLink, is_log_name};
 pub use network::{Routes, TcpNetwork, listen};
 pub use process::{
     EventListener, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, ReportListener, Role,

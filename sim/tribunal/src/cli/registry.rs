@@ -6,11 +6,9 @@ use std::sync::{Arc, OnceLock, mpsc};
 
 use tribunal_engine::client::block_on;
 use tribunal_registry::Registry;
+use tribunal_serve::SCHEMAS_FILE;
 use tribunal_stage::Address;
 use tribunal_stage::http::{self, Call};
-
-/// In the data directory.
-const FILE: &str = "schemas.jsonl";
 
 /// A schema registry on a thread of its own, until the process ends.
 pub(super) struct Served {
@@ -29,7 +27,7 @@ impl Served {
         };
         std::thread::Builder::new().name("registry".to_owned()).spawn(move || {
             block_on(async {
-                _ = bound.send(http::serve(&Address::default(), port, respond).await);
+                _ = bound.send(http::serve(&Address::default(), port, None, respond).await);
                 std::future::pending::<()>().await;
             });
         })?;
@@ -43,7 +41,7 @@ impl Served {
 
     /// Begins to serve, and returns the line that says where. The cluster must have locked `data`.
     pub(super) fn open(self, data: Option<&Path>) -> io::Result<String> {
-        let kept = data.map(|data| Registry::open(&data.join(FILE))).transpose()?;
+        let kept = data.map(|data| Registry::open(&data.join(SCHEMAS_FILE))).transpose()?;
         self.registry.get_or_init(|| kept.unwrap_or_default());
         Ok(format!("registry: http://{}\n", Address::default().with_port(self.port)))
     }

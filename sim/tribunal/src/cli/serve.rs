@@ -12,7 +12,7 @@ use tribunal_engine::id::NodeId;
 use tribunal_exporter::{Board, Server};
 use tribunal_serve::{
     ClusterPlan, Data, Ending, Level, NodePlan, Open, Problem, Running, Secured, ServeError,
-    ServerProperties, Wake, hear_at, start_log, use_small_pages,
+    ServerProperties, Wake, hear_at, keep_new_files_private, start_log, use_small_pages,
 };
 use tribunal_sim::campaign::verdict::Exit;
 use tribunal_stage::{Access, Dependency, Options};
@@ -86,7 +86,8 @@ pub(super) struct Arguments {
     /// Serve metrics for Prometheus at http://ADDR/metrics. A port alone listens on 127.0.0.1
     #[arg(long, value_name = "ADDR")]
     metrics: Option<String>,
-    /// Open a control port on 127.0.0.1, to inject faults and inspect the cluster from tests. 0: any free port
+    /// Open a control port on 127.0.0.1, to inject faults and inspect the cluster from tests. With --secure, it needs a token. 0: any
+    /// free port
     #[arg(long, value_name = "PORT", conflicts_with_all = ["node", "data"])]
     control: Option<u16>,
     /// Put a proxy in front of a TCP service, so that the control port can give it faults. Can be repeated
@@ -118,6 +119,9 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         Err(problem) => return super::refuse(streams, &problem),
     };
     let Some(planned) = plan(arguments, streams)? else { return Ok(Exit::Usage) };
+    if arguments.secure.is_some() || matches!(&planned, Planned::Node(plan) if plan.is_secured()) {
+        keep_new_files_private();
+    }
     // clap would repeat the value, which may be a URL with a password.
     let dependencies =
         match arguments.depends.iter().map(|text| text.parse()).collect::<Result<Vec<Dependency>, _>>() {
@@ -189,7 +193,7 @@ pub(super) fn secure_line(secured: Option<&Secured>, bootstrap: &str) -> io::Res
 /// Starts the server for `--metrics`, and answers where it listens.
 fn serve_metrics(given: &str, board: &Board) -> Result<SocketAddr, String> {
     let bound = match given.trim_start_matches(':').parse::<u16>() {
-        Ok(port) => Server::bind((Ipv4Addr::LOCALHOST, port)),
+        Ok(port) => Server::bind(&format!("{}:{port}", Ipv4Addr::LOCALHOST)),
         Err(_) => Server::bind(given),
     };
     let started = bound.and_then(|server| {

@@ -2,6 +2,8 @@
 
 #![expect(clippy::disallowed_methods, reason = "these tests run real processes")]
 
+#[cfg(unix)]
+mod access;
 mod answers;
 mod anywhere;
 mod chance;

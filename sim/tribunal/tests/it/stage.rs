@@ -169,7 +169,7 @@ fn clients_are_told_the_advertised_host_and_the_stage_is_not() {
             // This asks the coordinator, at the address that it is told.
             admin.list_group_offsets("billing").await.into_result().expect("a response");
         }
-        let port = tribunal_stage::http::serve(stage.address(), 0, async |_| (200, true.into()))
+        let port = tribunal_stage::http::serve(stage.address(), 0, None, async |_| (200, true.into()))
             .await
             .expect("a port");
         let (mut stream, mut response) =
@@ -180,6 +180,22 @@ fn clients_are_told_the_advertised_host_and_the_stage_is_not() {
             .expect("sent");
         stream.read_to_string(&mut response).await.expect("a response");
         assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+    });
+}
+
+#[cfg(unix)]
+#[test]
+fn the_gateway_takes_a_login_after_version_0_of_the_handshake() {
+    run(1, Access { logins: Some(Vec::new()), ..Access::default() }, async |stage| {
+        let address = stage.bootstrap(0).to_owned();
+        let client =
+            tokio::task::spawn_blocking(move || crate::access::log_in_without_headers(&address, "any"));
+        let frames = client.await.expect("it ends");
+        assert_eq!(
+            [&frames[0][..6], &frames[1], &frames[2][..4]],
+            [&b"\0\0\0\x07\0\0"[..], b"", b"\0\0\0\x08"]
+        );
+        assert!(stage.state().clients[&0].has_logged_in);
     });
 }
 

@@ -1,5 +1,7 @@
 """An example of a cluster with TLS, logins and ACLs."""
 
+from http.client import HTTPConnection
+
 import pytest
 from confluent_kafka import KafkaError, Producer
 from confluent_kafka.admin import (
@@ -41,3 +43,12 @@ def test_each_test_begins_with_the_initial_users_and_acls(kafka):
     kafka.wait("acked == 1")
     with kafka.fault("refuse", api="Produce", error="TOPIC_AUTHORIZATION_FAILED"):
         assert write(kafka, "orders") == [KafkaError.TOPIC_AUTHORIZATION_FAILED]
+
+
+def test_the_control_port_needs_the_token_that_the_fixture_sends(kafka):
+    kafka.produce("salaries", "a figure")
+    assert [record.value for record in kafka.records("salaries")] == ["a figure"]
+    without_token = HTTPConnection(kafka.control.removeprefix("http://"))
+    without_token.request("GET", "/v1/topics/salaries/records")
+    with without_token.getresponse() as response:
+        assert response.status == 401

@@ -72,6 +72,10 @@ class Cluster:
         lines = [self._process.stdout.readline().rstrip("\n").split(": ", 1) for _ in range(count) if self._process.stdout]
         told = dict(lines)
         self.secure_directory: Path | None = Path(told["secure"]) if "secure" in told else None
+        self._headers: dict[str, str] = {}
+        if self.secure_directory is not None:
+            name, _, value = (self.secure_directory / "control.header").read_text(encoding="utf-8").partition(": ")
+            self._headers[name] = value.strip()
         self.registry: str | None = told.get("registry")
         self.dependencies: dict[str, str] = dict(text.split("=", 1) for name, text in lines if name == "depends")
 
@@ -87,7 +91,7 @@ class Cluster:
         self._process.communicate()
 
     def _call(self, method: str, path: str, body: dict[str, Any] | None = None) -> Any:
-        request = urllib.request.Request(f"{self.control}/v1/{path}", json.dumps(body).encode() if body else None, method=method)
+        request = urllib.request.Request(f"{self.control}/v1/{path}", json.dumps(body).encode() if body else None, self._headers, method=method)
         try:
             with _HTTP.open(request) as response:
                 return json.load(response)

@@ -83,7 +83,7 @@ pub struct Trial {
 
 async fn serve_registry(stage: &Stage, registry: &Rc<Registry>, port: u16) -> std::io::Result<u16> {
     let registry = Rc::clone(registry);
-    http::serve(stage.address(), port, async move |call: http::Call| {
+    http::serve(stage.address(), port, None, async move |call: http::Call| {
         registry.respond(&call.method, &call.path, &call.body)
     })
     .await

@@ -40,6 +40,8 @@ public final class Tribunal implements BeforeAllCallback, AfterEachCallback, Aft
     private String control;
     /** Null without {@code --secure}. */
     private Path secureDirectory;
+    /** The name and the value of the header with the control port's token. Null without {@code --secure}. */
+    private String[] tokenHeader;
     /** Nested test classes share the cluster. */
     private int classes;
 
@@ -66,6 +68,7 @@ public final class Tribunal implements BeforeAllCallback, AfterEachCallback, Aft
         control = port.substring(port.indexOf(' ') + 1);
         if (command.stream().anyMatch(option -> option.split("=")[0].equals("--secure"))) {
             secureDirectory = Path.of(lines.readLine().split(" ", 2)[1]);
+            tokenHeader = Files.readString(secureDirectory.resolve("control.header")).strip().split(": ", 2);
         }
     }
 
@@ -128,9 +131,10 @@ public final class Tribunal implements BeforeAllCallback, AfterEachCallback, Aft
 
     private JsonNode call(String method, String path, Map<String, ?> body) {
         try {
-            HttpRequest request = HttpRequest.newBuilder(URI.create(control + "/v1/" + path))
-                .method(method, HttpRequest.BodyPublishers.ofByteArray(JSON.writeValueAsBytes(body))).build();
-            HttpResponse<byte[]> response = http.send(request, HttpResponse.BodyHandlers.ofByteArray());
+            HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(control + "/v1/" + path))
+                .method(method, HttpRequest.BodyPublishers.ofByteArray(JSON.writeValueAsBytes(body)));
+            if (tokenHeader != null) request.headers(tokenHeader);
+            HttpResponse<byte[]> response = http.send(request.build(), HttpResponse.BodyHandlers.ofByteArray());
             JsonNode result = JSON.readTree(response.body());
             if (response.statusCode() != 200) throw new AssertionError(result.get("error").asString());
             return result;
