@@ -2,8 +2,6 @@
 
 /// A line of the file source.
 pub const LINE_BYTES_MAX: usize = 16 << 20;
-/// A file that a variable names.
-pub const PROVIDED_FILE_BYTES_MAX: u64 = 1 << 20;
 /// The file with the offsets of the sources.
 pub const OFFSETS_FILE_BYTES_MAX: u64 = 64 << 20;
 /// A message of PostgreSQL, and so a row.

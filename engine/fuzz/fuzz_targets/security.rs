@@ -11,7 +11,7 @@ fuzz_target!(|bytes: &[u8]| {
 
     let (source, password) =
         (Source::new("store", bytes), Password { name: "password", value: Some("password") });
-    let _ = (source.certificates(password), Identity::new(&source, None, password));
+    let _ = (source.certificates(password), Identity::new(&source, None, password, password));
 
     let settings = [
         ("security.protocol", "SASL_PLAINTEXT"),

@@ -11,6 +11,7 @@ use crate::scram::Hash;
 use crate::settings::Given;
 use crate::store::{Identity, Source};
 use crate::tls::{Connector, Trust, Verification, Versions};
+use crate::token::{BY_FILE, Tokens};
 use crate::{jaas, store};
 
 /// Each with whether it has TLS, and SASL.
@@ -76,12 +77,14 @@ impl Security {
         if given == before {
             return Ok(self.clone());
         }
+        refuse_iam(&given)?;
         given.check_names()?;
         let (encrypts, logs_in) = given.choice("security.protocol", &PROTOCOLS)?.ok_or(
             "`security.protocol` is missing, so the other security settings would not be used; set it to SSL, SASL_SSL, \
              SASL_PLAINTEXT or PLAINTEXT",
         )?;
-        let tls = encrypts.then(|| connector(&given)).transpose()?;
+        let tls =
+            encrypts.then(|| connector(&given, "ssl.truststore.location or ssl.ca.location")).transpose()?;
         let credentials = logs_in.then(|| credentials(&given)).transpose()?;
         Ok(Security(Some(Arc::new(Parts { given, tls, credentials }))))
     }
@@ -134,7 +137,8 @@ fn source(given: &Given, names: &[&'static str]) -> Result<Option<Source>, Strin
     given.one_of(names)?.map(read).transpose()
 }
 
-fn connector(given: &Given) -> Result<Connector, String> {
+/// `trust_setting` is where an error tells the user to name the server's CA.
+pub(crate) fn connector(given: &Given, trust_setting: &'static str) -> Result<Connector, String> {
     let name = "ssl.endpoint.identification.algorithm";
     // In Java, an empty value turns it off.
     let checks_name =
@@ -145,12 +149,7 @@ fn connector(given: &Given) -> Result<Connector, String> {
         (true, false) => Verification::Issuer(trust(given)?),
         (true, true) => Verification::IssuerAndName(trust(given)?),
     };
-    Connector::new(
-        verification,
-        identity(given)?,
-        versions(given)?,
-        "ssl.truststore.location or ssl.ca.location",
-    )
+    Connector::new(verification, identity(given)?, versions(given)?, trust_setting)
 }
 
 pub(crate) fn versions(given: &Given) -> Result<Versions, String> {
@@ -199,11 +198,31 @@ pub(crate) fn identity(given: &Given) -> Result<Option<Identity>, String> {
         (None, Some(chain)) => {
             Err(chain.problem("its key is missing; set ssl.keystore.key or ssl.key.location"))
         }
-        (Some(key), chain) => {
-            let name = if key.is_pkcs12() { "ssl.keystore.password" } else { "ssl.key.password" };
-            Identity::new(&key, chain.as_ref(), password(name)).map(Some)
-        }
+        (Some(key), chain) => Identity::new(
+            &key,
+            chain.as_ref(),
+            password("ssl.keystore.password"),
+            password("ssl.key.password"),
+        )
+        .map(Some),
     }
+}
+
+/// Amazon MSK's IAM needs a signature by AWS credentials, which its Java classes make. MSK also takes that signature as a token.
+fn refuse_iam(given: &Given) -> Result<(), String> {
+    let is_of_iam = |(name, value): (&String, &String)| {
+        let names_class = name.ends_with(".class") || name == "sasl.jaas.config";
+        names_class && value.starts_with("software.amazon.msk.auth.iam.")
+            || name.starts_with("sasl.mechanism") && value.eq_ignore_ascii_case("AWS_MSK_IAM")
+    };
+    if !given.0.iter().any(is_of_iam) {
+        return Ok(());
+    }
+    Err(format!(
+        "the Java classes for Amazon MSK's IAM (AWS_MSK_IAM) cannot be loaded, but MSK also accepts IAM through a token file. Remove \
+         `sasl.jaas.config` and the callback handler classes, set `sasl.mechanism` to OAUTHBEARER, {BY_FILE}. AWS's \
+         aws-msk-iam-sasl-signer libraries make such tokens, which last 15 minutes"
+    ))
 }
 
 #[derive(Clone, Copy)]
@@ -234,7 +253,13 @@ fn credentials(given: &Given) -> Result<Credentials, String> {
             .get(name)
             .is_some_and(|class| !(class.starts_with("org.apache.kafka.") && class.ends_with(own)))
         {
-            return Err(format!("`{name}` is not supported with this class: Java classes cannot be loaded"));
+            let way = match mechanism {
+                Mechanism::Token => format!(". Remove it, and either use client credentials, or {BY_FILE}"),
+                Mechanism::Plain | Mechanism::Scram(_) => String::new(),
+            };
+            return Err(format!(
+                "`{name}` is not supported with this class: Java classes cannot be loaded{way}"
+            ));
         }
     }
     let options = given.get("sasl.jaas.config").map(jaas::options).transpose();
@@ -266,16 +291,9 @@ fn credentials(given: &Given) -> Result<Credentials, String> {
             let listed =
                 given.get("sasl.oauthbearer.extensions").into_iter().flat_map(|list| list.split(','));
             let listed = listed.map(|one| one.trim().split_once('=').unwrap_or(("", "")));
-            Credentials::token(token_file(given)?, of_jaas.chain(listed))
+            Credentials::token(Tokens::new(given, &options)?, of_jaas.chain(listed))
         }
     }
-}
-
-fn token_file(given: &Given) -> Result<PathBuf, String> {
-    Ok(given.get("sasl.oauthbearer.token.endpoint.url").and_then(file_of_url).ok_or(
-        "OAUTHBEARER needs a token in a file: set `sasl.oauthbearer.token.endpoint.url` to file:///PATH, and let another \
-         program renew that file",
-    )?)
 }
 
 pub(crate) fn file_of_url(url: &str) -> Option<PathBuf> {

@@ -1,8 +1,9 @@
 //! TLS and SASL: the settings that people already have, their certificates and keys, and the messages of a login.
 //!
-//! It owns no socket. Keys and nonces come from the operating system, so nothing here runs in a simulation. No error and no `Debug`
-//! output has a password, a key or a token.
+//! Its only sockets are those to a token endpoint. Keys and nonces come from the operating system, so nothing here runs in a
+//! simulation. No error and no `Debug` output has a password, a key or a token.
 
+mod algorithm;
 pub mod authority;
 mod client;
 pub mod http;
@@ -12,7 +13,10 @@ mod scram;
 pub mod server;
 mod settings;
 pub mod store;
+#[cfg(test)]
+mod testing;
 pub mod tls;
+pub mod token;
 mod verifier;
 
 pub use client::{ClientSecurity, Security};

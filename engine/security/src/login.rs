@@ -1,9 +1,7 @@
 //! The messages of a SASL login.
 
-use std::path::PathBuf;
-
 use crate::scram::{Expected, First, Hash};
-use crate::store::Source;
+use crate::token::{NoToken, Tokens};
 
 pub(crate) const PLAIN: &str = "PLAIN";
 pub(crate) const OAUTHBEARER: &str = "OAUTHBEARER";
@@ -16,7 +14,7 @@ pub struct Credentials(Kind);
 enum Kind {
     Plain { user: String, password: String },
     Scram { hash: Hash, user: String, password: String, is_delegation_token: bool },
-    Token { file: PathBuf, extensions: String },
+    Token { tokens: Tokens, extensions: String },
 }
 
 impl Credentials {
@@ -34,7 +32,7 @@ impl Credentials {
     }
 
     pub(crate) fn token<'a>(
-        file: PathBuf,
+        tokens: Tokens,
         extensions: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> Result<Credentials, String> {
         let extension = |(name, value): (&str, &str)| {
@@ -45,9 +43,7 @@ impl Credentials {
                 .ok_or("an extension of OAUTHBEARER must be NAME=VALUE, with only letters in its name")
         };
         let extensions = extensions.map(extension).collect::<Result<_, _>>()?;
-        let credentials = Credentials(Kind::Token { file, extensions });
-        credentials.begin()?;
-        Ok(credentials)
+        Ok(Credentials(Kind::Token { tokens, extensions }))
     }
 
     /// The value of `sasl.mechanism`.
@@ -65,13 +61,23 @@ impl Credentials {
     pub fn advice(&self) -> String {
         match &self.0 {
             Kind::Plain { .. } | Kind::Scram { .. } => "Check the user name and the password".to_owned(),
-            Kind::Token { file, .. } => {
-                format!("Check that the token in {} is valid and has not expired", file.display())
-            }
+            Kind::Token { tokens, .. } => tokens.advice(),
         }
     }
 
-    /// Begins a login, and returns its first message. A token is read anew each time, because another program renews it.
+    /// Waits for a token from the token endpoint, if the login needs one and the last one has expired. The wait does not block the
+    /// thread, and it ends by the timeouts in `sasl.login.*`.
+    ///
+    /// # Errors
+    /// The endpoint has given no token.
+    pub async fn prepare(&self) -> Result<(), NoToken> {
+        match &self.0 {
+            Kind::Plain { .. } | Kind::Scram { .. } => Ok(()),
+            Kind::Token { tokens, .. } => tokens.renew().await,
+        }
+    }
+
+    /// Begins a login after [`Credentials::prepare`], and returns its first message.
     ///
     /// # Errors
     /// The token cannot be read.
@@ -83,21 +89,14 @@ impl Credentials {
                 let message = first.message();
                 (Step::Challenge(*hash, first), password.clone(), message)
             }
-            Kind::Token { file, extensions } => {
-                let source = Source::file("sasl.oauthbearer.token.endpoint.url", file)?;
-                let token = source.text().filter(|token| !token.is_empty() && token.bytes().all(is_of_token));
-                let token =
-                    token.ok_or_else(|| source.problem("it must hold an access token, and nothing else"))?;
-                (Step::Token, token.to_owned(), format!("n,,\u{1}auth=Bearer {token}\u{1}{extensions}\u{1}"))
+            Kind::Token { tokens, extensions } => {
+                let token = tokens.current()?;
+                let message = format!("n,,\u{1}auth=Bearer {token}\u{1}{extensions}\u{1}");
+                (Step::Token, token, message)
             }
         };
         Ok((Login { step, secret }, message.into_bytes()))
     }
-}
-
-/// RFC 6750's `b64token`.
-fn is_of_token(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || b"-._~+/=".contains(&byte)
 }
 
 /// One login in progress.
@@ -138,7 +137,18 @@ impl Login {
     /// A server's message as it may be shown: on one line, and without the password or the token.
     #[must_use]
     pub fn shown(&self, message: &str) -> String {
-        let hidden = message.replace(&self.secret, "(hidden)").replace(char::is_control, " ");
-        hidden.trim().trim_end_matches('.').chars().take(MESSAGE_CHARS_MAX).collect()
+        shown(message, std::slice::from_ref(&self.secret))
     }
+}
+
+/// A server's message on one line, and without these secrets.
+pub(crate) fn shown(message: &str, secrets: &[String]) -> String {
+    let hidden = secrets.iter().fold(message.to_owned(), |text, secret| text.replace(secret, "(hidden)"));
+    hidden
+        .replace(char::is_control, " ")
+        .trim()
+        .trim_end_matches('.')
+        .chars()
+        .take(MESSAGE_CHARS_MAX)
+        .collect()
 }

@@ -5,12 +5,24 @@ use std::collections::BTreeMap;
 /// Settings that are read.
 const READ: &[&str] = &[
     "enable.ssl.certificate.verification",
+    "https.ca.location",
+    "https.ca.pem",
     "sasl.jaas.config",
     "sasl.login.callback.handler.class",
+    "sasl.login.connect.timeout.ms",
+    "sasl.login.read.timeout.ms",
+    "sasl.login.retry.backoff.max.ms",
+    "sasl.login.retry.backoff.ms",
     "sasl.mechanism",
     "sasl.mechanisms",
+    "sasl.oauthbearer.client.credentials.client.id",
+    "sasl.oauthbearer.client.credentials.client.secret",
+    "sasl.oauthbearer.client.id",
+    "sasl.oauthbearer.client.secret",
     "sasl.oauthbearer.extensions",
+    "sasl.oauthbearer.header.urlencode",
     "sasl.oauthbearer.jwt.retriever.class",
+    "sasl.oauthbearer.scope",
     "sasl.oauthbearer.token.endpoint.url",
     "sasl.password",
     "sasl.username",
@@ -38,10 +50,7 @@ const READ: &[&str] = &[
 /// authenticated and have forward secrecy.
 const WITHOUT_EFFECT: &[&str] = &[
     "sasl.kerberos.",
-    "sasl.login.connect.",
-    "sasl.login.read.",
     "sasl.login.refresh.",
-    "sasl.login.retry.",
     "sasl.oauthbearer.",
     "security.providers",
     "ssl.ca.certificate.stores",
@@ -59,7 +68,7 @@ const WITHOUT_EFFECT: &[&str] = &[
 /// Whether a setting of a client is about TLS or SASL, and so belongs to [`Security`](crate::Security).
 #[must_use]
 pub fn is_setting(name: &str) -> bool {
-    ["security.", "ssl.", "sasl.", "enable.ssl."].iter().any(|prefix| name.starts_with(prefix))
+    ["security.", "ssl.", "sasl.", "enable.ssl.", "https.ca."].iter().any(|prefix| name.starts_with(prefix))
 }
 
 pub(crate) fn is_read(name: &str) -> bool {

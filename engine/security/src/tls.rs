@@ -11,8 +11,9 @@ use rustls::{AlertDescription, CertificateError, ClientConfig, Error, SupportedP
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 
+use crate::algorithm;
 use crate::store::Identity;
-use crate::verifier::Verifier;
+use crate::verifier::{ShortKey, Verifier};
 pub use crate::verifier::{Trust, Verification};
 
 /// The versions of TLS that are offered.
@@ -122,7 +123,19 @@ impl Connector {
                 self.trust_setting
             )
         };
+        let unsupported = |what: &str| {
+            format!(
+                "its certificate or that of a CA uses {what}, which is not supported. Issue it again with SHA-256, SHA-384 or \
+                 SHA-512, and a key of {}",
+                algorithm::KEYS
+            )
+        };
         match problem {
+            Problem::UnsupportedSignatureAlgorithmContext { signature_algorithm_id: id, .. }
+            | Problem::UnsupportedSignatureAlgorithmForPublicKeyContext { public_key_algorithm_id: id, .. } => {
+                unsupported(&algorithm::identified(id))
+            }
+            Problem::Other(other) if other.0.is::<ShortKey>() => unsupported(&other.to_string()),
             Problem::UnknownIssuer | Problem::BadSignature => untrusted(),
             Problem::Expired | Problem::ExpiredContext { .. } => {
                 "its certificate has expired. Renew it, or check this machine's clock".to_owned()
@@ -142,8 +155,11 @@ impl Connector {
             }
             // rustls passes these errors of webpki on without a type of its own.
             Problem::Other(other) if other.to_string().contains("CaUsedAsEndEntity") => untrusted(),
-            Problem::Other(other) if other.to_string().contains("UnsupportedCertVersion") => {
-                "its certificate is of X.509 version 1. Issue it again with a subjectAltName".to_owned()
+            Problem::Other(other) if other.to_string().contains("NameConstraintViolation") => {
+                "its certificate has a name that its CA may not certify. Issue it again from another CA".to_owned()
+            }
+            Problem::Other(other) if other.to_string().contains("PathLenConstraintViolated") => {
+                "its certificate is from a CA that the CA above it may not certify. Issue it again from another CA".to_owned()
             }
             other => format!("its certificate is not valid: {other}"),
         }

@@ -3,9 +3,13 @@
 import base64
 import json
 import os
+import shutil
 import subprocess
+import threading
 import time
 import unittest
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 
 import topics
 from case import CLUSTER, Case, create
@@ -26,13 +30,15 @@ from secured_kafka import MODULES, PASSWORD, SecuredKafka, properties, quoted
 
 STRINGS = {"key.converter": "StringConverter", "value.converter": "StringConverter"}
 PEM = {"ssl.truststore.type": "PEM", "ssl.truststore.location": FOLDER / "ca.crt"}
+STORES = Path(__file__).resolve().parent / "files/stores"
 TLS = {"security.protocol": "SSL", **PEM}
 
 
 def setUpModule():
     global KAFKA
-    for store, kind in [("trust.p12", "PKCS12"), ("trust.jks", "JKS")]:
-        run(f"keytool -importcert -noprompt -file ca.crt -keystore {store} -storetype {kind} -storepass {STORE_PASSWORD}")
+    run(f"keytool -importcert -noprompt -file ca.crt -keystore trust.p12 -storetype PKCS12 -storepass {STORE_PASSWORD}")
+    shutil.copyfile(Path(shutil.which("keytool")).resolve().parents[1] / "lib/security/cacerts", FOLDER / "cacerts")
+    run("keytool -importcert -noprompt -file ca.crt -keystore cacerts -storepass changeit")
     KAFKA = SecuredKafka()
     unittest.addModuleCleanup(KAFKA.stop)
     for mechanism in [ScramMechanism.SCRAM_SHA_256, ScramMechanism.SCRAM_SHA_512]:
@@ -40,11 +46,55 @@ def setUpModule():
         KAFKA.admin.alter_user_scram_credentials([change])["app"].result(30)
 
 
-def token(name, seconds=600):
+def unsigned(seconds):
     """Kafka's default validator takes a token without a signature."""
     parts = [{"alg": "none"}, {"sub": "app", "iat": int(time.time()) - 60, "exp": int(time.time()) + seconds}]
-    text = "".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") + "." for part in parts)
-    (FOLDER / "next.jwt").write_text(text + "\n")
+    return "".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") + "." for part in parts)
+
+
+class TokenEndpoint(ThreadingHTTPServer):
+    """Gives tokens for four seconds to the client `app`, unless it is down. `statuses` has the status of each response."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self):
+            form = self.rfile.read(int(self.headers["Content-Length"]))
+            is_app = self.headers["Authorization"] == "Basic " + base64.b64encode(b"app:hunter2").decode()
+            status = 503 if self.server.is_down else 200 if is_app and form == b"grant_type=client_credentials" else 401
+            self.send_response(status)
+            self.end_headers()
+            body = {"access_token": unsigned(30), "expires_in": 4} if status == 200 else {"error": "invalid_client"}
+            self.wfile.write(json.dumps(body).encode())
+            self.server.statuses.append(status)
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self, case):
+        super().__init__(("127.0.0.1", 0), self.Handler)
+        self.statuses, self.is_down = [], False
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+        case.addCleanup(self.server_close)
+        case.addCleanup(self.shutdown)
+
+    def settings(self, secret="hunter2"):
+        return {
+            **PEM,
+            "security.protocol": "SASL_SSL",
+            "sasl.mechanism": "OAUTHBEARER",
+            "sasl.oauthbearer.token.endpoint.url": f"http://127.0.0.1:{self.server_port}/token",
+            "sasl.jaas.config": f'{MODULES}.oauthbearer.OAuthBearerLoginModule required clientId="app" clientSecret="{secret}";',
+        }
+
+
+def provided(settings):
+    """The same settings, but with the JAAS line from a config provider."""
+    (FOLDER / "jaas").write_text(settings["sasl.jaas.config"] + "\n")
+    provider = {"config.providers": "dir", "config.providers.dir.class": "org.apache.kafka.common.config.provider.DirectoryConfigProvider"}
+    return settings | provider | {"sasl.jaas.config": f"${{dir:{FOLDER}:jaas}}"}
+
+
+def token(name, seconds=600):
+    (FOLDER / "next.jwt").write_text(unsigned(seconds) + "\n")
     (FOLDER / "next.jwt").rename(FOLDER / name)
     login = {"security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": f"file://{FOLDER / name}"}
     return {**login, **PEM, "sasl.login.callback.handler.class": f"{MODULES}.oauthbearer.OAuthBearerLoginCallbackHandler"}
@@ -107,6 +157,10 @@ class Library(Case):
             "inline": ("MUTUAL", {**TLS, **{name: value.replace("\n", " ") for name, value in inline.items()}}),
             "files": ("MUTUAL", {**TLS, **files}),
             "common name and TLS 1.2": ("LOCALHOST", TLS),
+            "Java's cacerts": ("LOCALHOST", {"security.protocol": "SSL", "ssl.truststore.location": FOLDER / "cacerts"}),
+            "3DES": ("MUTUAL", {**TLS, **files, "ssl.key.location": FOLDER / "3des.key"}),
+            "version 1": ("OLD", {**TLS, "ssl.truststore.location": STORES / "trust.jks", "ssl.endpoint.identification.algorithm": ""}),
+            "client credentials from a provider": ("BOTH", provided(TokenEndpoint(self).settings())),
             "any host name": ("ELSEWHERE", {**TLS, "ssl.endpoint.identification.algorithm": ""}),
         }
         for name, way in (mechanisms() | more).items():
@@ -131,7 +185,9 @@ class Library(Case):
             ("LOGIN", java("PLAIN"), "has no TLS. Set security.protocol=SASL_PLAINTEXT"),
             ("BOTH", java("PLAIN", protocol="SASL_PLAINTEXT"), "requires TLS. Set security.protocol=SASL_SSL"),
             ("BOTH", TLS, "requires a login with"),
-            ("BOTH", {**TLS, "ssl.truststore.location": FOLDER / "trust.jks"}, "keytool -importkeystore"),
+            ("BOTH", TokenEndpoint(self).settings("hunter3"), "401 Unauthorized (invalid_client). Check the client id"),
+            ("BOTH", java("PLAIN", password="${hunter:3}"), "a placeholder without a config provider"),
+            ("OLD", TLS, "unknown CA"),
             ("BOTH", {**TLS, "ssl.truststore.location": FOLDER / "trust.p12"}, "set `ssl.truststore.password`"),
             ("MUTUAL", {**TLS, "ssl.keystore.location": FOLDER / "app.p12", "ssl.keystore.password": "hunter3"}, "does not open it"),
         ]:
@@ -222,6 +278,27 @@ class Programs(Case):
         self.assertEqual(copy.stat().st_size, source.stat().st_size)
         token("renewed.jwt", -40)
         self.exits(worker, "refused the login", "renewed.jwt", code=2)
+
+    def test_a_worker_outlasts_an_outage_of_the_token_endpoint(self):
+        source, endpoint = self.folder / "in.txt", TokenEndpoint(self)
+        source.write_text("")
+        KAFKA.create(self.name)
+        settings = provided(endpoint.settings()) | {"sasl.login.retry.backoff.max.ms": 0}
+        worker = self.connect("BOTH", settings, {"connector.class": "FileStreamSource", "file": str(source), "topic": self.name})
+        written = []
+
+        def writes_until(condition):
+            written.append(str(len(written)))
+            with source.open("a") as file:
+                file.write(written[-1] + "\n")
+            return condition()
+
+        self.wait_for("the first record", lambda: writes_until(lambda: values(KAFKA.address("OPEN"), self.name)))
+        endpoint.is_down = True
+        self.wait_for("logins without a token", lambda: writes_until(lambda: endpoint.statuses.count(503) > 4))
+        endpoint.is_down = False
+        self.wait_for("all records", lambda: values(KAFKA.address("OPEN"), self.name) == written)
+        self.stop(worker)
 
     def test_a_refusal_ends_a_mirror_and_its_status(self):
         for arguments in [[], ["--status"]]:

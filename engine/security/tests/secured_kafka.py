@@ -19,6 +19,7 @@ LISTENERS = {
     "ELSEWHERE": "SSL",
     "STRANGER": "SSL",
     "LOCALHOST": "SSL",
+    "OLD": "SSL",
 }
 MODULES = "org.apache.kafka.common.security"
 
@@ -63,7 +64,7 @@ class SecuredKafka:
             "listener.name.both.sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
             "listener.name.both.oauthbearer.sasl.jaas.config": f"{MODULES}.oauthbearer.OAuthBearerLoginModule required;",
         }
-        for name in ["expired", "elsewhere", "stranger", "localhost"]:
+        for name in ["expired", "elsewhere", "stranger", "localhost", "old"]:
             settings[f"listener.name.{name}.ssl.keystore.location"] = FOLDER / f"{name}.pem"
         for name in ["login", "both"]:
             users = f"user_app={quoted(PASSWORD)} user_guest={quoted(PASSWORD)}"

@@ -2,9 +2,10 @@
 
 use tribunal_engine::config::Properties;
 use tribunal_engine::config::access::Authorizer;
+use tribunal_engine::config::placeholders::Unprovided;
 use tribunal_engine::config::secrets::shown;
 
-use super::properties::{Given, Origin, Problem, ServerProperties};
+use super::properties::{Origin, Problem, ServerProperties};
 use super::providers;
 use super::security_names::{ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS};
 
@@ -28,22 +29,13 @@ impl SecuritySettings {
             .filter(|name| is_taken(name))
             .map(str::to_owned)
             .collect();
-        let resolved = providers::resolve_where(properties, is_taken);
-        let (given, mut file, mut problems) = (properties.clone(), Properties::new(), Vec::new());
-        for (name, Given { value, origin }) in
-            names.iter().filter_map(|name| Some((name, properties.take(name)?)))
-        {
-            // Otherwise the placeholder itself would be a password.
-            let inside = value.split_once("${").and_then(|(_, rest)| rest.split_once('}'));
-            if inside.is_some_and(|(inside, _)| inside.contains(':')) {
-                let problem =
-                    Problem::new(&origin, format!("`{name}` has a placeholder without a config provider"));
-                problems.push(problem.help("set `config.providers.NAME.class` for it"));
-            }
-            file.insert(name.to_lowercase(), value);
-        }
-        resolved?;
-        if problems.is_empty() { Ok(SecuritySettings { given, file }) } else { Err(problems) }
+        providers::resolve_where(properties, Unprovided::Refused, is_taken)?;
+        let given = properties.clone();
+        let file = names
+            .iter()
+            .filter_map(|name| Some((name.to_lowercase(), properties.take(name)?.value)))
+            .collect();
+        Ok(SecuritySettings { given, file })
     }
 
     /// What admin clients are told.

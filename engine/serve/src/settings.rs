@@ -78,13 +78,12 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
         }
     }
     if !passed_over.is_empty() {
-        let is_read = |name: &&str| name.starts_with("config.providers") && !name.contains(".param.");
-        let (relied_on, names): (Vec<&str>, Vec<&str>) =
-            passed_over.keys().map(String::as_str).filter(|name| !is_read(name)).partition(|name| {
-                *name == "metadata.log.dir"
-                    || name.ends_with("policy.class.name")
-                    || name.starts_with("config.providers")
-            });
+        let is_read = |name: &&str| name.starts_with("config.providers");
+        let (relied_on, names): (Vec<&str>, Vec<&str>) = passed_over
+            .keys()
+            .map(String::as_str)
+            .filter(|name| !is_read(name))
+            .partition(|name| *name == "metadata.log.dir" || name.ends_with("policy.class.name"));
         if !relied_on.is_empty() {
             warn!("these settings are not supported and are ignored: {}", relied_on.join(", "));
         }

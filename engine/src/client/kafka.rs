@@ -28,6 +28,7 @@ use std::cell::RefCell;
 use tribunal_security::{ClientSecurity, Security, is_setting};
 
 use super::{Admin, Bootstrap, ClusterConfig, Consumer, ExactlyOnce, Producer, Refusal};
+use crate::config::placeholders::{self, Unprovided};
 use crate::config::{ConfigErrors, ConsumerConfig, ProducerConfig, Properties};
 use crate::driver::Platform;
 use crate::id::Endpoint;
@@ -75,9 +76,22 @@ impl<P: Platform> Kafka<P> {
     /// TLS and SASL for clients that are started from now on, in Java's or librdkafka's names. Other settings are not used.
     ///
     /// # Errors
-    /// There is no security setting, or one that is wrong.
+    /// There is no security setting, or one that is wrong. Only a file can have the placeholders of config providers.
     pub fn secured(self, settings: &[(&str, &str)]) -> Result<Kafka<P>, SecurityError> {
-        let security = Security::new(settings.iter().copied().filter(|(name, _)| is_setting(name)));
+        let mut settings = properties(settings);
+        settings.retain(|name, _| is_setting(name));
+        let has_placeholder =
+            |value| placeholders::replace(value, Unprovided::Refused, |_, _, _| None).is_err();
+        if let Some((name, _)) = settings.iter().find(|(_, value)| has_placeholder(value)) {
+            return Err(SecurityError(format!(
+                "`{name}` has a placeholder, which only `secured_by` resolves; pass the value itself"
+            )));
+        }
+        self.secured_with(settings)
+    }
+
+    fn secured_with(self, settings: Properties) -> Result<Kafka<P>, SecurityError> {
+        let security = Security::new(settings);
         match security.map_err(SecurityError)? {
             none if none == Security::default() => {
                 Err(SecurityError("`security.protocol` is missing".to_owned()))
@@ -228,8 +242,8 @@ mod real {
     use std::fmt::Display;
     use std::path::Path;
 
-    use super::{Kafka, SecurityError};
-    use crate::driver::real::{FileLimit, RealPlatform, seed};
+    use super::{Kafka, SecurityError, is_setting};
+    use crate::driver::real::{FileLimit, Providers, RealPlatform, seed};
     use crate::id::{Endpoint, EndpointError};
     use crate::rng::Rng;
 
@@ -245,7 +259,7 @@ mod real {
             Ok(Kafka::on(RealPlatform::of_client(), bootstrap?, Rng::from_seed(seed())))
         }
 
-        /// [`Kafka::secured`] with the settings of a `client.properties` file.
+        /// [`Kafka::secured`] with the settings of a `client.properties` file, and the values of its `config.providers`.
         ///
         /// # Errors
         /// The file cannot be read, has no security setting, or has one that is wrong.
@@ -253,9 +267,11 @@ mod real {
             let file = file.as_ref();
             let located = |problem: &dyn Display| SecurityError(format!("{}: {problem}", file.display()));
             let settings = FileLimit::SETTINGS.read_settings(file).map_err(|error| located(&error))?;
-            let settings: Vec<_> =
-                settings.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-            self.secured(&settings).map_err(|error| located(&error))
+            let mut settings = settings.into_iter().collect();
+            let providers = Providers::take(&mut settings);
+            settings.retain(|name, _| is_setting(name));
+            let settings = providers.resolve(settings).map_err(|problems| located(&problems.join("; ")))?;
+            self.secured_with(settings).map_err(|error| located(&error))
         }
     }
 

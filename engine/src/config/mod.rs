@@ -17,6 +17,7 @@ mod log;
 mod membership;
 mod metadata_log;
 pub mod nearest;
+pub mod placeholders;
 pub mod properties;
 pub mod refusals;
 pub mod secrets;

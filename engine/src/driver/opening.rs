@@ -4,6 +4,7 @@ use std::io;
 
 use bytes::BytesMut;
 use tokio::io::AsyncWriteExt as _;
+use tribunal_security::token::NoToken;
 use tribunal_security::{Credentials, Security};
 
 use crate::driver::platform::receive_frame;
@@ -60,6 +61,9 @@ pub enum ConnectionError {
     /// A login or a certificate was refused, or the listener has another `security.protocol`. The client makes no more connections.
     #[error("{0}")]
     Refused(String),
+    /// The token endpoint is unavailable, and the last token has expired. The next connection asks it again.
+    #[error("{0}")]
+    NoToken(String),
     /// The client itself closed the connection.
     #[error("connection closed by the client")]
     Closed,
@@ -100,6 +104,8 @@ pub(crate) struct Opening<'a, P: Platform> {
 
 impl<P: Platform> Opening<'_, P> {
     pub(crate) async fn open(&self) -> Result<Opened<P>, ConnectionError> {
+        // A broker gives a new connection little time to log in, so the token comes first.
+        self.prepare_login().await?;
         let clock = self.platform.clock();
         let connected = clock.timeout(self.timeouts.connect, self.connect()).await.ok();
         let mut stream = connected.ok_or(ConnectionError::ConnectTimeout)??;
@@ -110,6 +116,17 @@ impl<P: Platform> Opening<'_, P> {
             None => None,
         };
         Ok(Opened { stream, versions, next_login })
+    }
+
+    /// Waits for a token from the token endpoint if one is needed. A simulation has no such endpoint.
+    async fn prepare_login(&self) -> Result<(), ConnectionError> {
+        let Some(credentials) = self.security.credentials().filter(|_| P::Network::ENCRYPTS) else {
+            return Ok(());
+        };
+        Box::pin(credentials.prepare()).await.map_err(|failure| match failure {
+            NoToken::Refused(cause) => ConnectionError::Refused(cause),
+            NoToken::Unavailable(cause) => ConnectionError::NoToken(cause),
+        })
     }
 
     async fn connect(&self) -> Result<Stream<P>, ConnectionError> {
@@ -224,6 +241,9 @@ impl<P: Platform> Opening<'_, P> {
         is_first: bool,
     ) -> Result<Option<Instant>, ConnectionError> {
         let Some(credentials) = self.security.credentials() else { return Ok(None) };
+        if !is_first {
+            self.prepare_login().await?;
+        }
         let (clock, mechanism) = (self.platform.clock(), credentials.mechanism());
         let began = clock.now().mono;
         let login = async {

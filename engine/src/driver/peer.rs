@@ -221,7 +221,7 @@ async fn connect<P: Platform>(
     let timeouts = Timeouts { connect: CONNECT_WITHIN, request: CONNECT_WITHIN };
     let opening = Opening { platform, endpoint, client_id, security, timeouts };
     let mut refused = |error| {
-        if let ConnectionError::Refused(cause) = error {
+        if let ConnectionError::Refused(cause) | ConnectionError::NoToken(cause) = error {
             *refusal = Some(cause);
         }
         CallError::Unreachable

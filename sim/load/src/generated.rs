@@ -240,7 +240,7 @@ pub struct Driver {
     /// Whether `enable.auto.commit` is off, so that its consumers commit after each poll.
     commits_async: bool,
     warnings: Vec<String>,
-    /// Its settings of TLS and SASL.
+    /// Its settings of TLS and SASL, and the config providers of their values.
     pub security: Vec<(String, String)>,
 }
 
@@ -264,7 +264,9 @@ impl Driver {
         let mut of_client = |key| -> Result<_, String> {
             let mut all = keys.settings("commonConfig")?;
             all.extend(keys.settings(key)?);
-            security.extend(all.extract_if(.., |name, _| tribunal_security::is_setting(name)));
+            let is_of_login =
+                |name: &str| tribunal_security::is_setting(name) || name.starts_with("config.providers");
+            security.extend(all.extract_if(.., |name, _| is_of_login(name)));
             all.retain(|name, _| !["bootstrap.servers", "client.id", "group.id"].contains(&name.as_str()));
             Ok(all)
         };

@@ -1,14 +1,8 @@
-//! Files of settings, and the variables in their values.
+//! Files of settings.
 
-use std::collections::BTreeMap;
-use std::io::Read as _;
-
-use regex_lite::{Captures, Regex};
-use tribunal_engine::config::text::{self, Text};
+use tribunal_engine::config::text::Text;
 use tribunal_engine::config::{Properties, properties, secrets};
 
-use super::{Settings, is_class};
-use crate::limits::PROVIDED_FILE_BYTES_MAX;
 use crate::{Error, Value};
 
 /// Reads a properties file, or a connector's JSON as Connect's REST API takes it: `{"name":..,"config":{..}}`, or the settings alone.
@@ -87,91 +81,4 @@ fn from_json(text: &str) -> Result<Properties, String> {
         }
     }
     Ok(settings)
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Provider {
-    Environment,
-    File,
-}
-
-/// `config.providers`: where variables such as `${env:PGPASSWORD}` and `${file:secrets.properties:password}` come from.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Providers(BTreeMap<String, Provider>);
-
-impl Providers {
-    /// Takes `config.providers` and their own settings.
-    pub fn new(settings: &mut Settings) -> Providers {
-        let mut providers = BTreeMap::new();
-        for name in settings.list("config.providers", "") {
-            let setting = format!("config.providers.{name}.class");
-            let class = settings.required(&setting);
-            let is = |known: &str| {
-                is_class(&class, &format!("org.apache.kafka.common.config.provider.{known}"), "")
-            };
-            if is("EnvVarConfigProvider") {
-                providers.insert(name, Provider::Environment);
-            } else if is("FileConfigProvider") {
-                providers.insert(name, Provider::File);
-            } else if !class.is_empty() {
-                settings.invalid(
-                    &setting,
-                    &class,
-                    "the providers are EnvVarConfigProvider and FileConfigProvider",
-                );
-            }
-        }
-        Providers(providers)
-    }
-
-    /// Those that a worker's settings name, so that its own variables can be replaced before it is read.
-    #[must_use]
-    pub fn of(worker: &Properties) -> Providers {
-        Providers::new(&mut worker.clone().into_iter().collect())
-    }
-
-    /// Replaces the variables in all values. As in Kafka, one whose provider is not configured stays as it is.
-    ///
-    /// # Errors
-    /// [`Error::Config`] with the variables that have no value.
-    #[expect(clippy::disallowed_methods, reason = "a scenario has no config providers")]
-    pub fn resolve(&self, given: Properties) -> Result<Settings, Error> {
-        let variable = Regex::new(r"\$\{([^}:]*):(?:([^}]*):)?([^}:]*)\}").expect("the pattern is valid");
-        let mut problems = Vec::new();
-        let resolved = given.into_iter().map(|(name, value)| {
-            let value = variable.replace_all(&value, |found: &Captures<'_>| {
-                let looked_up = match self.0.get(&found[1]) {
-                    None => Ok(found[0].to_owned()),
-                    Some(Provider::Environment) => std::env::var(&found[3])
-                        .map_err(|_| format!("the environment has no variable {}", &found[3])),
-                    Some(Provider::File) => {
-                        from_file(found.get(2).map_or("", |path| path.as_str()), &found[3])
-                    }
-                };
-                looked_up.unwrap_or_else(|problem| {
-                    problems.push(format!("`{name}`: {problem}"));
-                    String::new()
-                })
-            });
-            (name, value.into_owned())
-        });
-        let settings = resolved.collect();
-        if problems.is_empty() { Ok(settings) } else { Err(Error::Config(problems)) }
-    }
-}
-
-fn from_file(path: &str, name: &str) -> Result<String, String> {
-    let mut bytes = Vec::new();
-    let read = std::fs::File::open(path)
-        .and_then(|file| file.take(PROVIDED_FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
-    if read.map_err(|error| format!("cannot read {path}: {error}"))? as u64 > PROVIDED_FILE_BYTES_MAX {
-        return Err(format!("{path} is larger than 1 MiB"));
-    }
-    // Kafka's provider reads UTF-8, although this is a properties file.
-    let text = text::unicode(&bytes).map_err(|error| format!("cannot read {path}: {error}"))?;
-    let mut settings = properties::lines(&text).into_iter().filter_map(|line| line.setting.ok());
-    settings
-        .rfind(|(own, _)| own == name)
-        .map(|(_, value)| value)
-        .ok_or_else(|| format!("{path} has no `{name}`"))
 }

@@ -10,7 +10,7 @@ mod unsupported;
 mod worker;
 
 pub use connector::{ConnectorConfig, ErrorHandling, SinkConfig, SourceConfig};
-pub use files::{Providers, parse};
+pub use files::parse;
 pub use settings::{Settings, log_without_effect};
 pub use unsupported::is_of_distributed_worker;
 pub use worker::{OffsetStorage, WorkerConfig, is_class};

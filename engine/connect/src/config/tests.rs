@@ -2,7 +2,7 @@
 
 use tribunal_engine::config::text::Text;
 
-use super::{OffsetStorage, Providers, SinkConfig, parse};
+use super::{OffsetStorage, SinkConfig, parse};
 use crate::capture::CaptureConfig;
 use crate::{Converter, Error, PostgresConfig, Settings, WorkerConfig};
 
@@ -142,23 +142,6 @@ fn a_file_that_cannot_be_read_says_where_and_repeats_no_value() {
         let said = parse(&Text::decode(text.as_bytes()).unwrap()).unwrap_err().to_string();
         assert!(said.contains(expected) && !said.contains("hunter2"), "{said}");
     }
-}
-
-#[test]
-fn variables_come_from_the_providers_that_are_configured() {
-    let providers = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider";
-    let resolve = |text: &str| {
-        Providers::of(&parse(&Text::decode(providers.as_bytes()).unwrap()).unwrap())
-            .resolve(parse(&Text::decode(text.as_bytes()).unwrap()).unwrap())
-    };
-    assert_eq!(
-        resolve("a=${env:CARGO_PKG_NAME}, ${vault:x:y}").unwrap().take("a").unwrap(),
-        "tribunal-connect, ${vault:x:y}"
-    );
-    assert_eq!(
-        resolve("a=${env:NOT_SET_HERE}").err().unwrap().to_string(),
-        "`a`: the environment has no variable NOT_SET_HERE"
-    );
 }
 
 #[test]

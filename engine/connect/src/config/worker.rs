@@ -5,7 +5,7 @@ use tribunal_engine::config::{Properties, Scope};
 use tribunal_engine::time::Duration;
 
 use super::unsupported::{DISTRIBUTED, REST};
-use super::{Providers, Settings, log_without_effect};
+use super::{Settings, log_without_effect};
 use crate::{Converter, Error};
 
 /// Where source offsets are stored.
@@ -45,8 +45,6 @@ pub struct WorkerConfig {
     pub producer: Properties,
     /// Likewise for the consumers of sinks.
     pub consumer: Properties,
-    /// `config.providers`.
-    pub providers: Providers,
 }
 
 /// As in Kafka Connect: a record is retried without limit, and one request at a time keeps the order.
@@ -127,7 +125,6 @@ impl WorkerConfig {
             flush_timeout: settings.millis("offset.flush.timeout.ms", 5_000),
             shutdown_timeout: settings.millis("task.shutdown.graceful.timeout.ms", 5_000),
             creates_topics: settings.boolean("topic.creation.enable", true),
-            providers: Providers::new(&mut settings),
         };
         [WITHOUT_EFFECT, DISTRIBUTED, REST].into_iter().for_each(|names| settings.without_effect(names));
         log_without_effect("the worker", &settings.finish()?);

@@ -86,7 +86,7 @@ fn connector(
         _ => Verification::Nothing,
     };
     let identity = match (file("database.sslkey", key)?, file("database.sslcert", certificate)?) {
-        (Some(key), chain) => Some(Identity::new(&key, chain.as_ref(), password)?),
+        (Some(key), chain) => Some(Identity::new(&key, chain.as_ref(), password, password)?),
         (None, Some(chain)) => return Err(chain.problem("its key is missing; set `database.sslkey`")),
         (None, None) => None,
     };

@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use filter::Filter;
 pub use flow::FlowConfig;
-use tribunal_connect::config::Providers;
 use tribunal_connect::{Error, Settings};
 use tribunal_engine::client::ClientSecurity;
 use tribunal_engine::config::Properties;
@@ -44,8 +43,7 @@ impl MirrorConfig {
     /// # Errors
     /// [`Error::Config`] with every setting that is missing, invalid or not supported.
     pub fn new(given: Properties) -> Result<MirrorConfig, Error> {
-        let mut settings = Providers::of(&given).resolve(given)?;
-        Providers::new(&mut settings);
+        let mut settings = given.into_iter().collect();
         let aliases = aliases(&mut settings);
         let mut clusters = BTreeMap::new();
         for alias in &aliases {

@@ -1,13 +1,12 @@
 //! Settings as people have them, against a TLS server in memory.
 
-use std::sync::Arc;
-
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
+use rustls::RootCertStore;
 use rustls::pki_types::PrivateKeyDer;
-use rustls::{RootCertStore, ServerConfig};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use rustls::sign::CertifiedKey;
 
 use super::Security;
+use crate::testing::{assert_refused, handshake};
 use crate::tls::provider;
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
@@ -38,43 +37,18 @@ fn connect(
     server: &Issued,
     of_clients: Option<&Authority>,
 ) -> Result<(), String> {
-    let security = Security::new([("security.protocol", "SSL")].iter().chain(settings).copied())?;
-    let builder =
-        ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
-    let builder = match of_clients {
-        None => builder.with_no_client_auth(),
-        Some(authority) => {
-            let mut roots = RootCertStore::empty();
-            roots.add(authority.der().clone()).unwrap();
-            let verifier =
-                rustls::server::WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider())
-                    .build()
-                    .unwrap();
-            builder.with_client_cert_verifier(verifier)
-        }
-    };
-    let key = PrivateKeyDer::Pkcs8(server.1.serialize_der().into());
-    let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(
-        builder.with_single_cert(vec![server.0.der().clone()], key).unwrap(),
-    ));
-    let (near, far) = tokio::io::duplex(1 << 16);
-    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-    // The task's result keeps the server's end open.
-    let _server = runtime.spawn(async move {
-        let mut stream = acceptor.accept(far).into_fallible().await?;
-        stream.write_u8(7).await.unwrap();
-        Ok::<_, (std::io::Error, _)>(stream)
+    let roots = of_clients.map(|authority| {
+        let mut roots = RootCertStore::empty();
+        roots.add(authority.der().clone()).unwrap();
+        roots
     });
-    let tls = security.tls().unwrap();
-    let read = runtime.block_on(async { tls.connect(host, near).await?.read_u8().await });
-    read.map(|byte| assert_eq!(byte, 7))
-        .map_err(|error| tls.refusal(&error).unwrap_or_else(|| panic!("{error}")))
-}
-
-#[track_caller]
-fn assert_refused<T>(result: Result<T, String>, cause: &str) {
-    let said = result.err().expect("a refusal");
-    assert!(said.contains(cause) && !said.contains("hunter"), "{said}");
+    let key = PrivateKeyDer::Pkcs8(server.1.serialize_der().into());
+    handshake(
+        settings,
+        host,
+        CertifiedKey::from_der(vec![server.0.der().clone()], key, &provider()).unwrap(),
+        roots,
+    )
 }
 
 #[test]
@@ -205,7 +179,7 @@ fn a_setting_that_cannot_be_honoured_is_refused_without_its_value() {
         ("security.protocol=SASL_PLAINTEXT|sasl.mechanism=PLAIN|sasl.mechanisms=SCRAM-SHA-256", "set either"),
         (
             "security.protocol=SASL_PLAINTEXT|sasl.mechanism=OAUTHBEARER|sasl.oauthbearer.token.endpoint.url=https://hunter2@a",
-            "in a file",
+            "without a user or a password",
         ),
         ("security.protocol=SSL|sasl.client.callback.handler.class=a.B", "Java classes"),
         ("security.protocol=SSL|ssl.crl.location=a", "revocation"),

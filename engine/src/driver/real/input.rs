@@ -23,7 +23,7 @@ pub struct FileLimit {
 }
 
 impl FileLimit {
-    /// A file of broker settings, or one from which a config provider takes a value.
+    /// A file of settings.
     pub const SETTINGS: FileLimit = FileLimit { kind: "a settings file", bytes: 256 << 10, streams: true };
     /// A file in a data directory that holds one number or id.
     pub const IDENTITY: FileLimit = FileLimit { kind: "this file", bytes: 64 << 10, streams: false };

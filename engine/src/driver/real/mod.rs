@@ -24,6 +24,7 @@ mod limits;
 mod links;
 mod network;
 mod process;
+mod providers;
 mod sending;
 mod socket;
 
@@ -45,6 +46,7 @@ pub use network::{Routes, TcpNetwork, listen};
 pub use process::{
     EventListener, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, ReportListener, Role,
 };
+pub use providers::Providers;
 pub use socket::Socket;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;

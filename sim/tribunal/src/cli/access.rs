@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use tribunal_engine::client::Security;
-use tribunal_engine::driver::real::FileLimit;
+use tribunal_engine::driver::real::{FileLimit, Providers};
 use tribunal_load::Access;
 use tribunal_results::format;
 
@@ -21,16 +21,17 @@ pub(super) fn of_file(file: &Path) -> io::Result<Settings<'_>> {
 /// Without a `client.id` in the settings, clients are called `name`.
 pub(super) fn access(
     bootstrap: &str,
-    (mut settings, file): Settings<'_>,
+    (settings, file): Settings<'_>,
     name: &str,
     notes: &mut Vec<String>,
 ) -> io::Result<Access> {
     let servers = bootstrap.split(',').map(|server| server.trim().parse()).collect::<Result<_, _>>();
     let servers = servers.map_err(|error| io::Error::other(format!("--bootstrap: {error}")))?;
     let file = file.map(|file| file.display().to_string()).unwrap_or_default();
-    let client_id = settings.extract_if(.., |(name, _)| name == "client.id").last().map(|(_, id)| id);
+    let mut settings = settings.into_iter().collect();
+    let providers = Providers::take(&mut settings);
     let unused: Vec<String> = settings
-        .extract_if(.., |(name, _)| !tribunal_security::is_setting(name))
+        .extract_if(.., |name, _| !tribunal_security::is_setting(name) && name != "client.id")
         .map(|(name, _)| name)
         .collect();
     // What is no name of a setting can be a part of a secret.
@@ -43,7 +44,9 @@ pub(super) fn access(
             format::listed(unused.iter().filter(is_name))
         ));
     }
-    let security =
-        Security::new(settings).map_err(|problem| io::Error::other(format!("{file}: {problem}")))?;
+    let located = |problem: String| io::Error::other(format!("{file}: {problem}"));
+    let mut settings = providers.resolve(settings).map_err(|problems| located(problems.join("; ")))?;
+    let client_id = settings.remove("client.id");
+    let security = Security::new(settings).map_err(located)?;
     Ok(Access { servers, security: security.into(), client_id: client_id.unwrap_or_else(|| name.to_owned()) })
 }

@@ -6,12 +6,14 @@ use std::sync::Arc;
 
 use clap::Args;
 use tokio::sync::Notify;
-use tribunal_connect::config::{OffsetStorage, Providers, parse};
-use tribunal_connect::{Error, Worker, WorkerConfig};
+use tribunal_connect::config::{OffsetStorage, parse};
+use tribunal_connect::{Error, Settings, Worker, WorkerConfig};
 use tribunal_engine::client::{Kafka, block_on};
 use tribunal_engine::config::Properties;
 use tribunal_engine::config::text::Text;
-use tribunal_engine::driver::real::{FileDisk, FileLimit, LocalSpawner, RealPlatform, TcpNetwork, seed};
+use tribunal_engine::driver::real::{
+    FileDisk, FileLimit, LocalSpawner, Providers, RealPlatform, TcpNetwork, seed,
+};
 use tribunal_engine::id::Endpoint;
 use tribunal_engine::rng::Rng;
 use tribunal_scenario::one_line;
@@ -101,18 +103,20 @@ pub(super) fn located(path: &Path, error: &Error) -> Vec<String> {
 
 fn worker(arguments: &Arguments) -> Result<Worker<RealPlatform>, Vec<String>> {
     let of_worker = |error: Error| located(&arguments.worker, &error);
-    let given = read(&arguments.worker).map_err(of_worker)?;
+    let mut given = read(&arguments.worker).map_err(of_worker)?;
     if given.contains_key("connector.class") {
         return Err(of_worker(Error::Fatal(
             "this is a connector's file; the worker's file comes first".to_owned(),
         )));
     }
-    let config = Providers::of(&given).resolve(given).and_then(WorkerConfig::new).map_err(of_worker)?;
+    let providers = Providers::take(&mut given);
+    let resolve = |given| providers.resolve(given).map(Settings::from_iter).map_err(Error::Config);
+    let config = resolve(given).and_then(WorkerConfig::new).map_err(of_worker)?;
     let kafka = kafka(&config).map_err(|problem| of_worker(Error::Fatal(problem)))?;
-    let (providers, mut worker) = (config.providers.clone(), Worker::new(&kafka, config));
+    let mut worker = Worker::new(&kafka, config);
     let mut problems = Vec::new();
     for path in &arguments.connectors {
-        let add = |given| worker.add(providers.resolve(given)?);
+        let add = |given| worker.add(resolve(given)?);
         let added = read_connectors(path).and_then(|connectors| connectors.into_iter().try_for_each(add));
         problems.extend(added.err().iter().flat_map(|error| located(path, error)));
     }

@@ -99,12 +99,20 @@ fn of_real_programs() -> impl IntoIterator<Item = Limit> {
         limit("Time to send that request", &show(Server::REQUEST_TIME_MAX)),
         limit("Time of a whole scrape", &show(Server::CONNECTION_TIME_MAX)),
         limit(
-            "Size of a file that a config provider of `connect` or `mirror` reads",
-            &size(connect::PROVIDED_FILE_BYTES_MAX),
+            "Size of a file that a config provider reads",
+            &tribunal_engine::driver::real::Providers::FILE.size(),
         ),
         limit(
             "Size of a file with certificates, a key or a token",
             &size(tribunal_security::store::FILE_BYTES_MAX),
+        ),
+        limit(
+            "Iterations of a key's encryption that is older than PBES2",
+            &tribunal_security::store::ITERATIONS_MAX,
+        ),
+        limit(
+            "Size of the response of a token endpoint",
+            &size(tribunal_security::token::RESPONSE_BYTES_MAX),
         ),
         limit("Size of the offsets file of `connect`", &size(connect::OFFSETS_FILE_BYTES_MAX)),
         limit("Size of a line that the file source reads", &size(connect::LINE_BYTES_MAX)),

@@ -10,7 +10,7 @@ use tokio::sync::Semaphore;
 use tribunal_connect::Error;
 use tribunal_connect::config::log_without_effect;
 use tribunal_engine::client::{Kafka, block_on};
-use tribunal_engine::driver::real::RealPlatform;
+use tribunal_engine::driver::real::{Providers, RealPlatform};
 use tribunal_mirror::{Flow, FlowConfig, MirrorConfig};
 use tribunal_scenario::one_line;
 use tribunal_serve::{Level, start_log, use_small_pages};
@@ -103,7 +103,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
 }
 
 fn configured(arguments: &Arguments) -> Result<MirrorConfig, Error> {
-    let mut config = MirrorConfig::new(read(&arguments.file)?)?;
+    let mut given = read(&arguments.file)?;
+    let mut config = MirrorConfig::new(Providers::take(&mut given).resolve(given).map_err(Error::Config)?)?;
     if let Some(unknown) = arguments.clusters.iter().find(|alias| !config.clusters.contains_key(*alias)) {
         return Err(Error::Fatal(format!(
             "--clusters names `{unknown}`, which is not among the file's `clusters`"

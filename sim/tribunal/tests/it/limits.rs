@@ -54,7 +54,7 @@ const READERS: &[(&str, &str)] = &[
     ("replay shard-1-of-1.jsonl.gz", "shard-1-of-1.jsonl.gz"),
     ("serve --port 0 --properties input.properties", "input.properties"),
     ("serve --port 0 --config input.properties", "input.properties"),
-    ("serve --port 0 --config provided.properties", "input.properties"),
+    ("serve --port 0 --config provided.properties", "input.secrets"),
     ("serve --port 0 --data .", "controllers"),
 ];
 
@@ -65,7 +65,7 @@ fn every_reader_refuses(name: &str, make: impl Fn(&Path, &str) -> &'static str) 
         write(&folder, "includes.toml", &format!("include = [\"input.toml\"]{SCENARIO}"));
         let provided = "config.providers=file\n\
             config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
-            num.partitions=${file:input.properties:partitions}\n";
+            num.partitions=${file:input.secrets:partitions}\n";
         write(&folder, "provided.properties", provided);
         let expected = make(&folder, file);
         let said = refusal(&folder, &format!("exec \"$0\" {command}"));
@@ -79,6 +79,7 @@ fn a_file_one_byte_over_its_limit_is_refused() {
     every_reader_refuses("too-large", |folder, file| {
         let (limit, expected) = match file.rsplit('.').next() {
             Some("toml" | "properties") => (256 << 10, "larger than 256 KiB"),
+            Some("secrets") => (1 << 20, "larger than 1 MiB"),
             Some("html" | "json") => (512 << 20, "larger than 512 MiB"),
             Some("gz") => (64 << 30, "larger than 64 GiB"),
             _ => (64 << 10, "larger than 64 KiB"),

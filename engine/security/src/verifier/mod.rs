@@ -1,24 +1,35 @@
 //! Decides whether a server's certificate is accepted.
 //!
-//! Beyond webpki's rules, it accepts two things that Java and OpenSSL accept and that clusters rely on: a certificate that is itself
-//! in the truststore, and a host name in the common name of a certificate without DNS names.
+//! Beyond webpki's rules, it accepts three things that Java and OpenSSL accept and that clusters rely on: a certificate that is
+//! itself in the truststore, one of version 1, and a host name in the common name of a certificate without DNS names. Unlike
+//! webpki, and like them, it lets only a CA issue certificates.
+
+mod restated;
+#[cfg(test)]
+mod tests;
 
 use std::path::Path;
+use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::client::verify_server_name;
 use rustls::crypto::{
     WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature_with_raw_key,
 };
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use x509_parser::prelude::{GeneralName, X509Certificate};
+use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, RootCertStore, SignatureScheme};
+use x509_parser::prelude::{X509Certificate, X509Version};
+use x509_parser::public_key::PublicKey;
+
+use self::restated::Restated;
 
 /// The certificates that a client trusts.
 #[derive(Debug)]
 pub struct Trust {
     pub(crate) roots: RootCertStore,
+    /// Those of the roots that may issue a server's certificate.
+    issuers: RootCertStore,
     certificates: Vec<CertificateDer<'static>>,
 }
 
@@ -33,7 +44,10 @@ impl Trust {
         if roots.is_empty() {
             Err("it has no valid certificate".to_owned())
         } else {
-            Ok(Trust { roots, certificates })
+            let mut issuers = RootCertStore::empty();
+            issuers
+                .add_parsable_certificates(certificates.iter().filter(|one| may_issue(one, true)).cloned());
+            Ok(Trust { roots, issuers, certificates })
         }
     }
 
@@ -74,20 +88,37 @@ fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>,
     Ok(x509_parser::parse_x509_certificate(certificate).map_err(|_| CertificateError::BadEncoding)?.1)
 }
 
-fn is_named_by_subject(certificate: &X509Certificate<'_>, host: &ServerName<'_>) -> bool {
-    let (ServerName::DnsName(host), Ok(others)) = (host, certificate.subject_alternative_name()) else {
-        return false;
-    };
-    let mut others = others.iter().flat_map(|extension| &extension.value.general_names);
-    let common = certificate.subject().iter_common_name().last().and_then(|name| name.as_str().ok());
-    let matches = |common: &str| match common.strip_prefix("*.") {
-        Some(domain) => {
-            domain.contains('.')
-                && host.as_ref().split_once('.').is_some_and(|(_, own)| own.eq_ignore_ascii_case(domain))
-        }
-        None => common.eq_ignore_ascii_case(host.as_ref()),
-    };
-    !others.any(|name| matches!(name, GeneralName::DNSName(_))) && common.is_some_and(matches)
+/// Whether a certificate is that of a CA. One of version 1 cannot say so, and counts as one only in the truststore.
+fn may_issue(certificate: &CertificateDer<'_>, is_trusted: bool) -> bool {
+    parse(certificate).is_ok_and(|fields| {
+        let may_sign =
+            fields.key_usage().is_ok_and(|usage| usage.is_none_or(|one| one.value.key_cert_sign()));
+        fields.is_ca() && may_sign || is_trusted && fields.version() == X509Version::V1
+    })
+}
+
+/// The bits of an RSA key that is too short to be verified.
+#[derive(Debug)]
+pub(crate) struct ShortKey(pub(crate) usize);
+
+impl std::fmt::Display for ShortKey {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "an RSA key of {} bits", self.0)
+    }
+}
+
+impl std::error::Error for ShortKey {}
+
+/// webpki reports the signature of a short RSA key as wrong. This names that cause if one of the `signers` has such a key.
+fn with_short_key<'a>(error: Error, mut signers: impl Iterator<Item = X509Certificate<'a>>) -> Error {
+    if error != CertificateError::BadSignature.into() {
+        return error;
+    }
+    let short = signers.find_map(|signer| match signer.public_key().parsed() {
+        Ok(PublicKey::RSA(key)) if key.key_size() < 2048 => Some(ShortKey(key.key_size())),
+        _ => None,
+    });
+    short.map_or(error, |short| CertificateError::Other(OtherError(Arc::new(short))).into())
 }
 
 impl ServerCertVerifier for Verifier {
@@ -102,7 +133,7 @@ impl ServerCertVerifier for Verifier {
         let (Verification::Issuer(trust) | Verification::IssuerAndName(trust)) = &self.verification else {
             return Ok(ServerCertVerified::assertion());
         };
-        let (fields, parsed) = (parse(certificate)?, ParsedCertificate::try_from(certificate));
+        let (fields, restated) = (parse(certificate)?, Restated::new(certificate)?);
         if trust.certificates.contains(certificate) {
             let (validity, now) = (fields.validity(), now.as_secs().cast_signed());
             if now > validity.not_after.timestamp() {
@@ -111,18 +142,15 @@ impl ServerCertVerifier for Verifier {
                 return Err(CertificateError::NotValidYet.into());
             }
         } else {
-            let parsed = parsed.as_ref().map_err(Clone::clone)?;
-            verify_server_cert_signed_by_trust_anchor(
-                parsed,
-                &trust.roots,
-                intermediates,
-                now,
-                self.algorithms.all,
-            )?;
+            let sent: Vec<_> = intermediates.iter().filter(|one| may_issue(one, false)).cloned().collect();
+            restated.verify(&trust.issuers, &sent, now, self.algorithms.all).map_err(|error| {
+                let chain: Vec<_> = sent.iter().filter_map(|one| parse(one).ok()).chain([fields]).collect();
+                let known = sent.iter().chain(&trust.certificates).filter_map(|one| parse(one).ok());
+                with_short_key(error, known.filter(|ca| chain.iter().any(|one| one.issuer() == ca.subject())))
+            })?;
         }
-        if matches!(self.verification, Verification::IssuerAndName(_)) && !is_named_by_subject(&fields, host)
-        {
-            verify_server_name(&parsed?, host)?;
+        if matches!(self.verification, Verification::IssuerAndName(_)) {
+            verify_server_name(&ParsedCertificate::try_from(&restated.certificate)?, host)?;
         }
         Ok(ServerCertVerified::assertion())
     }
@@ -133,7 +161,8 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+        verify_tls12_signature(message, &Restated::new(certificate)?.certificate, signature, &self.algorithms)
+            .map_err(|error| with_short_key(error, parse(certificate).into_iter()))
     }
 
     fn verify_tls13_signature(
@@ -142,9 +171,10 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        // By the key alone, because webpki parses no certificate of version 1.
+        // The key alone is enough, also where webpki would not parse the certificate.
         let key = parse(certificate)?.tbs_certificate.subject_pki.raw.into();
         verify_tls13_signature_with_raw_key(message, &key, signature, &self.algorithms)
+            .map_err(|error| with_short_key(error, parse(certificate).into_iter()))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
