@@ -86,11 +86,11 @@ class TokenEndpoint(ThreadingHTTPServer):
         }
 
 
-def provided(settings):
+def provided(settings, name):
     """The same settings, but with the JAAS line from a config provider."""
-    (FOLDER / "jaas").write_text(settings["sasl.jaas.config"] + "\n")
+    (FOLDER / f"{name}.jaas").write_text(settings["sasl.jaas.config"] + "\n")
     provider = {"config.providers": "dir", "config.providers.dir.class": "org.apache.kafka.common.config.provider.DirectoryConfigProvider"}
-    return settings | provider | {"sasl.jaas.config": f"${{dir:{FOLDER}:jaas}}"}
+    return settings | provider | {"sasl.jaas.config": f"${{dir:{FOLDER}:{name}.jaas}}"}
 
 
 def token(name, seconds=600):
@@ -114,7 +114,7 @@ def mechanisms():
         "plain": ("BOTH", java("PLAIN")),
         "unencrypted": ("LOGIN", java("SCRAM-SHA-256", protocol="SASL_PLAINTEXT")),
         "scram256": ("BOTH", {**librdkafka, "ssl.ca.location": FOLDER / "ca.crt"}),
-        "scram512": ("BOTH", {**java("SCRAM-SHA-512"), **store}),
+        "scram512": ("BOTH", provided({**java("SCRAM-SHA-512"), **store}, "scram")),
         "token": ("BOTH", token("good.jwt")),
         "mutual": ("MUTUAL", {**TLS, "ssl.keystore.location": FOLDER / "app.p12", "ssl.keystore.password": STORE_PASSWORD}),
     }
@@ -160,7 +160,7 @@ class Library(Case):
             "Java's cacerts": ("LOCALHOST", {"security.protocol": "SSL", "ssl.truststore.location": FOLDER / "cacerts"}),
             "3DES": ("MUTUAL", {**TLS, **files, "ssl.key.location": FOLDER / "3des.key"}),
             "version 1": ("OLD", {**TLS, "ssl.truststore.location": STORES / "trust.jks", "ssl.endpoint.identification.algorithm": ""}),
-            "client credentials from a provider": ("BOTH", provided(TokenEndpoint(self).settings())),
+            "client credentials from a provider": ("BOTH", provided(TokenEndpoint(self).settings(), "token")),
             "any host name": ("ELSEWHERE", {**TLS, "ssl.endpoint.identification.algorithm": ""}),
         }
         for name, way in (mechanisms() | more).items():
@@ -227,7 +227,8 @@ class Programs(Case):
             "heartbeats.replication.enabled": "false",
             **{f"{prefix}replication.factor": 1 for prefix in own},
         }
-        file.write_text(properties(general | {f"{secured}.{key}": value for key, value in settings.items()}))
+        of_cluster = {key if key.startswith("config.") else f"{secured}.{key}": value for key, value in settings.items()}
+        file.write_text(properties(general | of_cluster))
         with self.log.open("w") as log:
             process = subprocess.Popen([os.environ["TRIBUNAL"], "mirror", file, "--log-level", "debug", *arguments], stdout=log, stderr=log)
         self.addCleanup(process.wait)
@@ -283,7 +284,7 @@ class Programs(Case):
         source, endpoint = self.folder / "in.txt", TokenEndpoint(self)
         source.write_text("")
         KAFKA.create(self.name)
-        settings = provided(endpoint.settings()) | {"sasl.login.retry.backoff.max.ms": 0}
+        settings = provided(endpoint.settings(), "token") | {"sasl.login.retry.backoff.max.ms": 0}
         worker = self.connect("BOTH", settings, {"connector.class": "FileStreamSource", "file": str(source), "topic": self.name})
         written = []
 

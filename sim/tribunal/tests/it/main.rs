@@ -22,6 +22,7 @@ mod names;
 mod output;
 mod ports;
 mod programs;
+mod providers;
 mod real_clusters;
 mod regressions;
 mod replay;
