@@ -81,7 +81,7 @@ impl<P: Platform> Kafka<P> {
         let mut settings = properties(settings);
         settings.retain(|name, _| is_setting(name));
         let has_placeholder =
-            |value| placeholders::replace(value, Unprovided::Refused, |_, _, _| None).is_err();
+            |value: &str| placeholders::replace(value, Unprovided::Refused, |_, _, _| None).is_err();
         if let Some((name, _)) = settings.iter().find(|(_, value)| has_placeholder(value)) {
             return Err(SecurityError(format!(
                 "`{name}` has a placeholder, which only `secured_by` resolves; pass the value itself"

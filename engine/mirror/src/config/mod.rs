@@ -43,7 +43,7 @@ impl MirrorConfig {
     /// # Errors
     /// [`Error::Config`] with every setting that is missing, invalid or not supported.
     pub fn new(given: Properties) -> Result<MirrorConfig, Error> {
-        let mut settings = given.into_iter().collect();
+        let mut settings: Settings = given.into_iter().collect();
         let aliases = aliases(&mut settings);
         let mut clusters = BTreeMap::new();
         for alias in &aliases {

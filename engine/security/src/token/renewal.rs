@@ -91,7 +91,9 @@ impl Shared {
             };
             // A login can have asked just before the latest token arrived.
             let result = if self.time_until(RENEWED_AFTER).is_some() { Ok(()) } else { self.fetch() };
-            for waiter in first.into_iter().chain(waiters.try_iter()) {
+            // A login that asks after it got this result needs a new one, so the list is complete before the first reply.
+            let waiting: Vec<Waiter> = first.into_iter().chain(waiters.try_iter()).collect();
+            for waiter in waiting {
                 // A connection that was closed in the meantime needs no token.
                 let _ = waiter.send(result.clone());
             }
