@@ -15,12 +15,14 @@ use sha1::{Digest, Sha1};
 use super::{ITERATIONS_MAX, Unopened};
 use crate::algorithm;
 
+/// It takes the key, the IV and the data.
+type Decrypt = fn(&[u8], &[u8], &[u8]) -> Option<Vec<u8>>;
+
 /// A block cipher in CBC mode.
 #[derive(Clone, Copy)]
 struct Cipher {
     key_bytes: usize,
-    /// Takes the key, the IV and the data.
-    decrypt: fn(&[u8], &[u8], &[u8]) -> Option<Vec<u8>>,
+    decrypt: Decrypt,
 }
 
 fn cipher<C: BlockCipherDecrypt + KeyInit>(key_bytes: usize) -> Cipher {

@@ -79,7 +79,7 @@ impl<'a> Reader<'a> {
     }
 
     fn number(&mut self, width: usize) -> Result<usize, Unopened> {
-        Ok(self.take(width)?.iter().fold(0, |number, byte| number << 8 | usize::from(*byte)))
+        Ok(self.take(width)?.iter().fold(0, |number, byte| (number << 8) | usize::from(*byte)))
     }
 
     /// Bytes that follow their length, which takes `width` bytes.
