@@ -1,7 +1,7 @@
 //! What was measured on a real cluster: rates and latencies, the search for a rate, leader changes and hooks.
 
 use maud::{Html, html};
-use tribunal_results::artifact::{Bench, BenchRun, RateSearch, RateStep};
+use tribunal_results::artifact::{Bench, BenchRun, HOOK_LOG, RateSearch, RateStep};
 use tribunal_results::{LoadCurve, LoadPoint, LoadTest, TextTable, beside, format};
 
 use super::parts::{self, numbers, words};
@@ -84,12 +84,12 @@ fn details(run: &BenchRun) -> Html {
         @if run.leader_changes.len() > CHANGES_MAX { p.small { "bench.json has all " (run.leader_changes.len()) " leader changes." } }
         @for hook in &run.hooks {
             p {
-                (format::moment(hook.start_ns)) ", fault " (hook.fault) ": " code { (hook.command) } " took "
+                (format::moment(hook.start_ns)) ", fault " (hook.fault) ": the hook " (hook.name) " ran " code { (hook.command) } ", which took "
                 (format::duration(hook.end_ns.saturating_sub(hook.start_ns)))
-                @match hook.exit_code { Some(code) => { " and exited with " (code) "." } None => { " and has no exit code." } }
+                @match hook.exit_code { Some(code) => { " and exited with " (code) "." } None => { " and has no exit code: " (hook.output) "." } }
             }
-            @if !hook.output.is_empty() { (parts::scroll("Output of the hook", &html! { pre { (hook.output) } })) }
         }
+        @if !run.hooks.is_empty() { p.small { "The arguments and the output of hooks are only in " code { (HOOK_LOG) } ", because they can contain secrets." } }
     }
 }
 

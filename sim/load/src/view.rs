@@ -64,8 +64,8 @@ pub(crate) struct View {
     pub(crate) degraded: Vec<Span>,
     is_degraded: bool,
     ids: BTreeMap<usize, TopicId>,
-    /// A topic that was deleted, and created again by somebody else.
-    pub(crate) replaced: Option<usize>,
+    /// The first of the run's topics that somebody has deleted, and when that was noticed.
+    pub(crate) deleted: Option<(usize, Instant)>,
     /// The active controller, all voters, and their hosts; only if a fault needs them.
     pub(crate) controller: Option<NodeId>,
     pub(crate) voters: Vec<NodeId>,
@@ -96,7 +96,8 @@ impl View {
                 continue;
             };
             if *self.ids.entry(index).or_insert(topic.id) != topic.id {
-                self.replaced = Some(index);
+                // It was created again.
+                self.deleted.get_or_insert((index, now));
                 continue;
             }
             topic.partitions.iter().for_each(|partition| self.take_partition(index, partition, now));

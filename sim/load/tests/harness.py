@@ -131,8 +131,13 @@ class Bench(unittest.TestCase):
     def note(self, text):
         print(f"[{text}]", end=" ", file=sys.stderr, flush=True)
 
-    def clean(self, code=MET):
-        self.ends(self.spawn("bench", "--clean", "out", *self.access()), code)
+    def clean(self, code=MET, hooks=()):
+        self.ends(self.spawn("bench", "--clean", "out", *self.access(), *hooks), code)
+
+    def assert_private(self, secret, *names):
+        """Of the terminal's output and all files of the run, only these have the secret, and only their owner can read them."""
+        files = [file for file in [self.log, *(self.folder / "out").iterdir()] if secret.encode() in file.read_bytes()]
+        self.assertEqual({file.name: file.stat().st_mode & 0o777 for file in files}, dict.fromkeys(names, 0o600))
 
     def own(self, names):
         return {name for name in names if name.startswith(f"{self.prefix}-")}

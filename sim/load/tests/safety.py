@@ -6,7 +6,7 @@ import signal
 from cluster import CLUSTER_ID, NODES
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import NewTopic
-from harness import INTERRUPTED, USAGE, Bench
+from harness import INCONCLUSIVE, INTERRUPTED, USAGE, Bench
 from postgres import wait_for
 
 CRASH = '[fault.kill]\nat = "1s"\naction = "crash"\ntarget = "leader(orders/0)"\nfor = "100s"\n'
@@ -58,6 +58,28 @@ class Neighbours(Bench):
         self.ends(process, INTERRUPTED)
         self.assertEqual([hook["exit_code"] for hook in self.result().runs[0]["hooks"]], [0, 0])
         self.assertEqual(len(self.cluster.running()), 3)
+        self.assert_as_before()
+
+    def test_clean_ends_the_fault_of_a_killed_run(self):
+        end = ["env", "TOKEN=hunter", *self.cluster.command("start", "{broker}")]
+        hooks = self.hooks("crash", self.cluster.command("kill", "{broker}"), end)
+        process = self.start(self.scenario(CRASH), *hooks, "--duration", "2m", "--warm-up", "0")
+        wait_for("the fault", lambda: len(self.cluster.running()) == 2)
+        process.kill()
+        process.wait()
+        self.assertRegex(self.output(), "tribunal bench --clean out .* --hooks hooks.toml")
+
+        self.clean(INCONCLUSIVE)
+        self.assertIn("has not ended the fault `crash` of node", self.output())
+        self.assert_private("hunter")
+        self.ends(self.start(self.scenario()), USAGE)
+        self.clean(INCONCLUSIVE, self.hooks("crash", ["true"], ["false"]))
+        self.assertEqual(len(self.cluster.running()), 2)
+
+        self.clean(hooks=self.hooks("crash", ["true"], end))
+        self.assertEqual(len(self.cluster.running()), 3)
+        self.assert_private("hunter", "hooks-clean.log")
+        wait_for("three brokers", lambda: len(self.cluster.metadata().brokers) == 3)
         self.assert_as_before()
 
     def test_clean_after_kill(self):

@@ -6,7 +6,7 @@ import signal
 import xml.etree.ElementTree as ET
 
 from cluster import CLUSTER_ID
-from harness import INCONCLUSIVE, INTERRUPTED, LOSS, MET, USAGE, Bench
+from harness import INCONCLUSIVE, INTERRUPTED, LOSS, MET, NOTHING_TESTED, USAGE, Bench
 from postgres import wait_for
 
 SHORT = ["--rate", "200/s", "--duration", "2s"]
@@ -53,6 +53,25 @@ class Confirmation(Bench):
         self.assertEqual(len(self.own(self.cluster.groups())), 1)
         self.clean()
         self.assert_nothing_left()
+
+
+class Secrets(Bench):
+    def test_the_arguments_and_the_output_of_a_hook_are_only_for_its_owner(self):
+        fault = '[fault.f]\nat = "0s"\naction = "crash"\ntarget = "broker 2"\nfor = "1s"\n'
+        hooks = self.hooks("crash", ["env", "TOKEN=hunter1", "sh", "-c", "echo printed $TOKEN; exit 7"], ["true", "-u", "admin:hunter2"])
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        os.write(keyboard, b"s\nn\n")
+        self.ends(self.start(self.scenario(fault), *hooks, yes=False, stdin=terminal), USAGE)
+        self.assertRegex(self.output(), r"crash: env with 4 arguments \(hooks.toml:3\).*\[y/N\].* crash.end: true -u admin:hunter2")
+
+        self.ends(self.start(self.scenario(fault), *hooks, "--junit", "out/copy.xml"), NOTHING_TESTED)
+        self.assertIn("the hook crash.begin (`env`) exited with 7", self.output())
+        calls = [(hook["name"], hook["command"], hook["exit_code"], hook["output"]) for hook in self.result().runs[0]["hooks"]]
+        self.assertEqual(calls, [("crash.begin", "env", 7, ""), ("crash.end", "true", 0, "")])
+        for secret in ["hunter", "printed hunter1", "admin:hunter2"]:
+            self.assert_private(secret, "hooks.log")
 
 
 class Runs(Bench):

@@ -1,8 +1,10 @@
 """Verdicts while brokers die and records disappear."""
 
 import signal
+import time
 
 from confluent_kafka import TopicPartition
+from confluent_kafka.admin import NewTopic
 from harness import INCONCLUSIVE, LOSS, NOTHING_TESTED, SECOND, Bench
 from postgres import wait_for
 
@@ -20,7 +22,7 @@ class Hooks(Bench):
             begin, end = run["hooks"]
             self.assertEqual((begin["exit_code"], end["exit_code"]), (0, 0))
             change = next(one for one in run["leader_changes"] if one["partition"] == "orders/0" and one["at_ns"] > begin["start_ns"])
-            self.assertTrue(begin["command"].endswith(f" kill {change['from']}"), (begin, change))
+            self.assertIn(f" kill {change['from']}\n", (self.folder / "out" / "hooks.log").read_text())
             self.assertNotEqual(change["from"], change["to"])
             self.assertGreater(change["outage_ns"], 2 * SECOND)
             self.assertEqual(change["lost"], 0)
@@ -99,6 +101,31 @@ class Unannounced(Bench):
         losses = [(one["from"], one["to"], one["lost"]) for one in result.runs[0]["leader_changes"] if one["lost"]]
         self.assertEqual(losses, [(leader, follower, missing)])
         self.clean()
+
+    def test_a_move_that_outlasts_the_load_is_not_held(self):
+        scenario = 'format = 1\nname = "A move"\nrun.duration = "8s"\ntopic.t.replicas = [[1, 2]]\nproducer.p = { topic = "t", rate = "100/s" }\n'
+        move = 'fault.m = { at = "4s", action = "reassign", partition = "t/0", replicas = [3, 2] }\n'
+        process = self.start(self.write("move.toml", scenario + move))
+        self.await_records(process, 10)
+        self.cluster.do("pause", 3)
+        time.sleep(12)
+        self.cluster.do("resume", 3)
+        self.ends(process, INCONCLUSIVE)
+        self.assertIn("UNDECIDED: Reassignment m did not finish", self.output())
+        self.assert_nothing_left()
+
+    def test_a_deleted_topic_is_undecided_at_once(self):
+        for is_created_again in [False, True]:
+            process = self.start(self.scenario(duration="10m"))
+            topic = self.await_records(process, 200)
+            self.cluster.ask("delete_topics", [topic])
+            if is_created_again:
+                self.cluster.ask("create_topics", [NewTopic(topic, 1, 3)])
+                self.addCleanup(self.cluster.ask, "delete_topics", [topic])
+            self.ends(process, INCONCLUSIVE, seconds=40)
+            self.assertIn(f"UNDECIDED: The records could not be verified, because topic {topic} was deleted", self.output())
+            self.assertEqual(set(self.result().outcomes.values()), {"not-tested"})
+            wait_for("only the other's topic", lambda left={topic} if is_created_again else set(): self.own(self.cluster.names()) == left, 15)
 
     def test_deleted_records_are_not_held(self):
         process = self.start(self.scenario(duration="10m"), "--watch")

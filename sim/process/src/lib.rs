@@ -2,6 +2,8 @@
 //!
 //! This crate is internal, and may change in any release. Programs use the crate `tribunal`.
 
+pub mod private;
+
 use std::fs;
 use std::io::{self, Write as _};
 use std::path::PathBuf;

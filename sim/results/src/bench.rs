@@ -1,5 +1,7 @@
 //! A measurement of a real cluster in words and tables, for the headline, the terminal and the page.
 
+use std::collections::BTreeMap;
+
 use crate::artifact::{Bench, BenchLatency, BenchRun, Limit, Product, RateSearch};
 use crate::format;
 
@@ -184,9 +186,29 @@ impl Bench {
                  --threads or processors, or a lower rate."
             )
         });
-        let stopped =
-            first(|run| &run.stopped).map(|(with, why)| format!("The load stopped early{with}: {why}."));
-        generator.into_iter().chain(stopped).collect()
+        let stopped = first(|run| &run.stopped)
+            .filter(|_| self.deletion().is_none())
+            .map(|(with, why)| format!("The load stopped early{with}: {why}."));
+        // Each fault is named once, with the first run in which it fell short.
+        let mut unfinished = BTreeMap::new();
+        for (run, (fault, why)) in
+            self.runs.iter().flat_map(|run| run.unfinished.iter().map(move |one| (run, one)))
+        {
+            let which = if self.runs.len() > 1 { format!("with {}, ", run.name()) } else { String::new() };
+            unfinished.entry(fault).or_insert_with(|| format::sentence(&format!("{which}{why}")));
+        }
+        unfinished.into_values().chain(generator).chain(stopped).collect()
+    }
+
+    /// That a topic was deleted under the measurement, if one was.
+    #[must_use]
+    pub fn deletion(&self) -> Option<String> {
+        let run = self.runs.iter().find(|run| run.topic_deleted)?;
+        Some(format!(
+            "The records{} could not be verified, because {}.",
+            with(&run.variant),
+            run.stopped.as_ref()?
+        ))
     }
 
     /// What the verdict is about. `has_faults` says whether any was injected.

@@ -28,6 +28,7 @@ pub use detect::{decode, ignored_by_java};
 pub use form::prefixed::translate;
 pub use form::topic::Topic as TopicDescription;
 pub use form::{connect, librdkafka, streams};
+pub use needed::is_command;
 use reader::Reader;
 pub use reader::{Assumed, Assumption, Entry, Reading, Remark, RemarkKind};
 pub use redact::without_secrets;

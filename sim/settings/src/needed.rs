@@ -19,6 +19,12 @@ static READ: LazyLock<BTreeSet<String>> =
 const OF_KAFKA: [&str; 9] =
     ["admin", "connect", "consumer", "global", "main", "override", "producer", "restore", "topic"];
 
+/// Whether the value of a setting is a command line, whose arguments can contain secrets. No simulation runs it.
+#[must_use]
+pub fn is_command(name: &str) -> bool {
+    squashed(name).ends_with("kinitcmd")
+}
+
 /// Whether a value may be read, and is not a secret.
 pub(crate) fn is_needed(name: &str, value: &str) -> bool {
     let is_read = |ending: &&str| {
@@ -26,7 +32,9 @@ pub(crate) fn is_needed(name: &str, value: &str) -> bool {
         // Any prefix can be chosen. But under an application's own, `client.id` is more likely that of a payment service.
         is_setting && is_about_kafka(&name[..name.len() - ending.len()]) || is_simulated(ending, value)
     };
-    (endings(name).iter().any(is_read) || spring::profiles::is_key(name)) && shown(name, value) == value
+    (endings(name).iter().any(is_read) || spring::profiles::is_key(name))
+        && shown(name, value) == value
+        && !is_command(name)
 }
 
 fn is_about_kafka(prefix: &str) -> bool {

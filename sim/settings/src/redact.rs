@@ -1,7 +1,7 @@
 //! A file as others may see it, with every setting on its original line.
 //!
 //! Files hold much that is not about Kafka, such as the credentials of a database, so they keep only the values that are read.
-//! Properties that are written in a scenario lose only the values of names that look secret.
+//! So do the properties that are written in a scenario, which are often pasted from such a file.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,6 @@ pub fn without_secrets(file: &str, text: &str) -> String {
     let rest = text.trim_start_matches(BYTE_ORDER_MARK);
     let each_line = |hide: &dyn Fn(&str) -> String| rest.split('\n').map(hide).collect::<Vec<_>>().join("\n");
     let hidden = match Form::of(file, rest) {
-        Form::Properties if file.is_empty() => properties::without_secrets(rest),
         Form::Properties => {
             only_read(&properties::without_secrets(rest), &form::properties::separators(rest))
         }

@@ -1,6 +1,6 @@
 //! Runs a command of the user's to its end.
 
-use std::io::{self, Read as _, Seek as _};
+use std::io::{self, Read as _, Seek as _, Write as _};
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
@@ -8,30 +8,20 @@ use tribunal_engine::driver::real::FileLimit;
 use tribunal_process::Group;
 use tribunal_stage::Stage;
 
+use crate::log::Log;
+
 /// The time that a command of `--processed`, `--check` or `--kill` has.
 pub const COMMAND_MAX: Duration = Duration::from_secs(60);
 /// What such a command prints.
 pub const COMMAND_OUTPUT: FileLimit =
     FileLimit { kind: "the output of a command", bytes: 256 << 20, streams: false };
-const TAIL_BYTES: usize = 2000;
-const LAST_LINES: usize = 5;
+/// So much of the end of stdout, and of stderr, goes to the log when a command fails.
+pub const FAILURE_OUTPUT_BYTES: usize = 64 << 10;
 
 pub(crate) fn shell(line: &str) -> Command {
     let mut command = Command::new("/bin/sh");
     command.args(["-c", line]);
     command
-}
-
-/// The last whole lines of some output.
-pub(crate) fn tail(output: &[u8]) -> String {
-    let end = &output[output.len().saturating_sub(TAIL_BYTES)..];
-    let text =
-        String::from_utf8_lossy(end).replace(|sign: char| sign.is_control() && !sign.is_whitespace(), "");
-    text.trim()
-        .split_once('\n')
-        .filter(|_| end.len() < output.len())
-        .map_or(text.trim(), |(_, rest)| rest)
-        .to_owned()
 }
 
 pub(crate) struct Done {
@@ -41,13 +31,16 @@ pub(crate) struct Done {
 }
 
 impl Done {
-    /// Its status and its last lines, on one line.
-    pub(crate) fn words(&self) -> String {
-        let text = format!("{}\n{}", tail(&self.stdout), tail(&self.stderr));
-        let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
-        match &lines[lines.len().saturating_sub(LAST_LINES)..] {
-            [] => self.status.to_string(),
-            last => format!("{}; {}", self.status, last.join(" | ")),
+    /// Writes the output of the failed command of `option` to the log, because it can contain secrets. Returns what everybody may see.
+    pub(crate) fn failure(&self, option: &str, mut log: Log) -> String {
+        let [stdout, stderr] =
+            [&self.stdout, &self.stderr].map(|all| &all[all.len().saturating_sub(FAILURE_OUTPUT_BYTES)..]);
+        let title = format!("\n--- the command of {option} has ended ({})\n", self.status);
+        match log.write_all(&[title.as_bytes(), stdout, stderr].concat()) {
+            Ok(()) => format!("{}; its output is in {}", self.status, log.path.display()),
+            Err(error) => {
+                format!("{}; its output could not be written to {}: {error}", self.status, log.path.display())
+            }
         }
     }
 }

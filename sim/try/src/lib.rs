@@ -15,15 +15,16 @@ mod command;
 mod evidence;
 pub mod faults;
 mod feed;
+mod log;
 mod matching;
 mod progress;
 mod setup;
 mod trial;
 mod verdict;
 
-pub use application::LOG_BYTES_MAX;
-pub use command::{COMMAND_MAX, COMMAND_OUTPUT};
+pub use command::{COMMAND_MAX, COMMAND_OUTPUT, FAILURE_OUTPUT_BYTES};
 pub use evidence::totals::KEYS_MAX;
 pub use feed::{CALL_MAX, CALLS_MAX, INPUT_FILE, Input, LINE_BYTES_MAX, Load, RECORDS_MAX};
+pub use log::LOG_BYTES_MAX;
 pub use setup::{Hooks, Promise, Service, Setup};
 pub use trial::{CATCH_UP_MAX, Trial};

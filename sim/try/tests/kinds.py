@@ -42,6 +42,8 @@ class Trial:
     _: KW_ONLY
     in_headline: str = ""
     never: str | None = None
+    # A log, and what a command has printed. No other file has that, and only the log's owner can read it.
+    private: tuple[str, str] | None = None
     checks: dict[str, str] = field(default_factory=dict)
     # Faults that must have affected the application, by their action.
     actions: Sequence[str] = ()
@@ -157,13 +159,14 @@ def producers():
 def aggregates():
     once = [*ORDERS, "--promise", "effectively-once"]
     checked = [*once, "--check", shlex.join(python("check_totals"))]
+    differ, fails = ("commands.log", "the totals differ"), "echo no such table; false"
     yield Trial("aggregate right", once, python("totals right"), HELD, [KEPT])
     yield Trial("aggregate counts twice", once, python("totals counts-twice"), BROKEN, ["counted.* twice"])
     yield Trial("aggregate forgets", once, python("totals forgets"), BROKEN, ["lost its state"])
     yield Trial("aggregate may hide a loss", ORDERS, python("totals counts-twice"), NOT_TESTED, ["counted.* twice", "hide the loss"])
     yield Trial("check right", checked, python("totals right"), HELD, [KEPT], checks={"check-passes": "held"})
-    yield Trial("check wrong", checked, python("totals counts-twice"), BROKEN, ["the totals differ"], checks={"check-passes": "broken"})
-    yield Trial("check fails when calm", [*once, "--check", "echo no such table; false"], python("totals right"), ERROR, ["--check", "no such table"], within=60)
+    yield Trial("check wrong", checked, python("totals counts-twice"), BROKEN, ["commands.log"], checks={"check-passes": "broken"}, private=differ)
+    yield Trial("check fails when calm", [*once, "--check", fails], python("totals right"), ERROR, ["--check"], private=("commands.log", "no such table"), within=60)
 
 
 def login(protocol):
@@ -213,7 +216,8 @@ def early_failures():
     yield Trial("early tls", ORDERS, billing(f"right {login('SASL_SSL')}"), ERROR, ["TLS handshake", "--secure"], within=30)
     yield Trial("early sasl", ORDERS, billing(f"right {login('SASL_PLAINTEXT')}"), ERROR, ["wants SASL", "--secure"], within=30)
     strict = [sys.executable, APPLICATIONS / "billing.py", "poison"]
-    yield Trial("early first record", ["--input", f"orders={HERE / 'not-json.txt'}"], strict, ERROR, ["JSONDecodeError"], within=30)
+    not_json = ["--input", f"orders={HERE / 'not-json.txt'}"]
+    yield Trial("early first record", not_json, strict, ERROR, ["app-0.log"], private=("app-0.log", "JSONDecodeError"), within=30)
     yield Trial("early timeout", [*ORDERS, "--start-timeout", "2s"], ["sleep", "600"], ERROR, ["--start-timeout", "connect"], within=30)
     yield Trial("early indented", ["--input", f"orders={HERE / 'order.avsc'}"], billing("right"), ERROR, ["one record on each line"], within=10)
 
@@ -243,6 +247,10 @@ class Judged(Case):
         self.assertEqual({name: checks.get(name) for name in trial.checks}, trial.checks)
         self.assertLessEqual(set(trial.actions), {fault["action"] for fault in tried.result.get("faults", []) if fault["affected"]})
         self.assertLess(tried.seconds, trial.within)
+        if trial.private:
+            log, printed = trial.private
+            files = [file for file in tried.folder.iterdir() if file.is_file() and printed.encode() in file.read_bytes()]
+            self.assertEqual({file.name: file.stat().st_mode & 0o777 for file in files}, {log: 0o600})
         self.assertEqual([file.name for file in tried.folder.iterdir() if file.is_file() and PASSWORD.encode() in file.read_bytes()], [])
 
 

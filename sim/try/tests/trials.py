@@ -74,7 +74,7 @@ class Sample(Judged):
         chatter = f"echo the beginning; yes chatter | head -c {3 * LOG_BYTES}; echo the end; exit 1"
         tried = harness.run("capped log", command_line(ORDERS, ["sh", "-c", chatter]))
         self.assertEqual(tried.code, 2, tried.says)
-        self.assertIn("the end", tried.says)
+        self.assertIn("app-0.log", tried.says)
         first, latest = (tried.folder / "app-0.first.log").read_bytes(), (tried.folder / "app-0.log").read_bytes()
         self.assertLessEqual(max(len(first), len(latest)), LOG_BYTES)
         self.assertEqual((first[:14], latest[-8:]), (b"the beginning\n", b"the end\n"))

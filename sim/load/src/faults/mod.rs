@@ -14,15 +14,16 @@ pub(crate) use check::needs;
 use futures_util::StreamExt as _;
 use futures_util::future::{Either, LocalBoxFuture, join_all, select};
 use futures_util::stream::FuturesUnordered;
+use serde::{Deserialize, Serialize};
 use target::Victim;
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
-use tribunal_results::artifact::HookRun;
+use tribunal_results::artifact::{HOOK_LOG, HookRun};
 use tribunal_scenario::action::Action;
 use tribunal_scenario::plan::{FaultPlan, Injection, Moment};
 use tribunal_scenario::timer::Timer;
-use tribunal_sim::judge::measure::Span;
+use tribunal_sim::judge::measure::{STOP_MIN, Span};
 use witness::Witness;
 pub(crate) use witness::silences;
 
@@ -32,25 +33,57 @@ use crate::nanos;
 use crate::run::{Director, TICK};
 
 /// What the placeholders of a hook stand for.
-pub(crate) struct Node {
-    pub(crate) id: NodeId,
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub struct Node {
+    pub(crate) id: i32,
     pub(crate) host: Option<String>,
     pub(crate) rack: Option<String>,
 }
 
 /// Which command of a hook.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Edge {
     Begin,
     End,
 }
 
-/// How a command of a hook ended.
+impl Edge {
+    /// The name of this command of an action's hook: `crash.begin`.
+    pub(crate) fn of(self, action: &str) -> String {
+        format!("{action}.{}", if self == Edge::Begin { "begin" } else { "end" })
+    }
+}
+
+/// How a command of a hook ended. It has nothing of the arguments or the output, so everybody may see it.
 pub(crate) struct Call {
-    pub(crate) command: String,
+    pub(crate) program: String,
     pub(crate) has_started: bool,
-    pub(crate) exit_code: Option<i32>,
-    pub(crate) output: String,
+    /// Its exit code, or why it has none.
+    pub(crate) exit: Result<i32, String>,
+}
+
+impl Call {
+    /// Why the hook with this name has failed, if it has. `log` is the file with its output.
+    pub(crate) fn result(&self, name: &str, log: &str) -> Result<(), String> {
+        let how = match &self.exit {
+            Ok(0) => return Ok(()),
+            Ok(code) => format!("exited with {code}"),
+            Err(why) => format!("failed: {why}"),
+        };
+        let output = if self.has_started { format!("; its output is in {log}") } else { String::new() };
+        Err(format!("the hook {name} (`{}`) {how}{output}", self.program))
+    }
+}
+
+/// What the end of the load has kept a fault from doing.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Cut {
+    /// The cluster had not finished the operation.
+    Operation,
+    /// Some targets did not get their turn.
+    Targets,
+    /// It did not last for so long.
+    Duration(Duration),
 }
 
 /// The commands that do to a broker what an action says.
@@ -67,6 +100,7 @@ pub(crate) struct Firing {
     pub(crate) span: Span,
     /// Whether it succeeded, and ended before the load did.
     pub(crate) is_whole: bool,
+    pub(crate) cut: Option<Cut>,
     /// When it was active on each of its targets: until its end was begun.
     pub(crate) turns: Vec<Span>,
     pub(crate) nodes: Vec<NodeId>,
@@ -158,6 +192,7 @@ impl<P: Platform> Injector<'_, P> {
             injection,
             span: Span { start, end: start },
             is_whole: false,
+            cut: None,
             turns: Vec::new(),
             nodes: Vec::new(),
             silent: Vec::new(),
@@ -167,7 +202,14 @@ impl<P: Platform> Injector<'_, P> {
         self.director.active_faults.update(|(count, ended)| (count + 1, ended));
         if turns.is_empty() {
             firing.failure = self.operate(&own.action).await.err();
+            firing.cut =
+                (firing.failure.is_none() && self.director.is_load_over.get()).then_some(Cut::Operation);
         }
+        // A fault that is planned to end with the load fires a moment late, and is whole nevertheless.
+        let outlasts = |length: &Duration| {
+            turns.iter().any(|(_, at)| at.after(*length) > self.schedule.end.after(STOP_MIN))
+        };
+        firing.cut = firing.cut.or(duration.filter(outlasts).map(Cut::Duration));
         let duration = duration.or(own.action.ends_by_itself().then_some(Duration::ZERO));
         let strike = async |(victim, at): (Victim, Instant)| {
             if !self.director.during_load_until(Some(at)).await {
@@ -188,8 +230,11 @@ impl<P: Platform> Injector<'_, P> {
             let was_silent = turn.as_ref().is_ok_and(|turn| witness.saw_it_stop(turn.length()));
             Some((victim, turn, was_silent))
         };
-        for (victim, turn, was_silent) in join_all(turns.into_iter().map(strike)).await.into_iter().flatten()
-        {
+        for struck in join_all(turns.into_iter().map(strike)).await {
+            let Some((victim, turn, was_silent)) = struck else {
+                firing.cut = Some(Cut::Targets);
+                continue;
+            };
             match victim {
                 Victim::Node(id) => {
                     firing.nodes.push(id);
@@ -251,34 +296,27 @@ impl<P: Platform> Injector<'_, P> {
             let host = broker
                 .map(|broker| broker.endpoint.host.to_string())
                 .or_else(|| view.controller_hosts.get(&id).cloned());
-            Node { id, host, rack: broker.and_then(|broker| broker.rack.clone()) }
+            Node { id: id.0, host, rack: broker.and_then(|broker| broker.rack.clone()) }
         };
         let since_origin = || nanos(director.now().since(self.schedule.origin));
         let start_ns = since_origin();
-        let Some(Call { command, has_started, exit_code, output }) =
-            director.setup.hooks.call(action.name(), edge, &node).await
-        else {
-            return (Ok(()), false);
-        };
-        let result = match exit_code {
-            Some(0) => Ok(()),
-            Some(code) => Err(format!("the hook `{command}` exited with {code}")),
-            None => {
-                Err(format!("the hook `{command}` failed: {}", output.lines().last().unwrap_or_default()))
-            }
-        };
+        let Some(hooks) = director.setup.hooks else { return (Ok(()), false) };
+        let Some(call) = hooks.call(action.name(), edge, &node).await else { return (Ok(()), false) };
+        let name = edge.of(action.name());
+        let result = call.result(&name, HOOK_LOG);
         if let Err(why) = &result {
             director.stop_load(Some(why.clone()));
         }
         self.hooks.borrow_mut().push(HookRun {
             fault: fault.to_owned(),
-            command,
+            name,
+            command: call.program,
             start_ns,
             end_ns: since_origin(),
-            exit_code,
-            output,
+            exit_code: call.exit.as_ref().ok().copied(),
+            output: call.exit.err().unwrap_or_default(),
         });
-        (result, has_started)
+        (result, call.has_started)
     }
 }
 

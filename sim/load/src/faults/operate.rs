@@ -63,6 +63,23 @@ impl<P: Platform> Injector<'_, P> {
                 )
             }
             Action::Reassign { placement: Placement::Given(assignment), .. } => {
+                let seen = |partition: &TopicPartition| {
+                    let view = director.view.borrow();
+                    let seen = workload.place(partition).and_then(|place| view.partitions.get(&place));
+                    seen.map(|seen| (seen.replicas.clone(), seen.isr().to_vec())).unwrap_or_default()
+                };
+                let before: Vec<_> = assignment.iter().map(|(partition, _)| seen(partition).0).collect();
+                // Metadata lists a new replica as soon as it begins to copy.
+                let has_moved = || {
+                    assignment.iter().zip(&before).all(|((partition, wanted), before)| {
+                        let (replicas, isr) = seen(partition);
+                        replicas == *wanted && wanted.iter().all(|id| before.contains(id) || isr.contains(id))
+                    })
+                };
+                if has_moved() {
+                    return Err("it had nothing to move, because the replicas were on these brokers already"
+                        .to_owned());
+                }
                 let moves = assignment.iter().map(|(partition, replicas)| Reassignment {
                     partition: own(partition),
                     replicas: Some(replicas.clone()),
@@ -72,13 +89,6 @@ impl<P: Platform> Injector<'_, P> {
                     outcome
                         .map(|all| all.partitions.iter().map(|one| one.error).chain([all.error]).collect()),
                 )?;
-                let has_moved = || {
-                    let view = director.view.borrow();
-                    assignment.iter().all(|(partition, replicas)| {
-                        let seen = workload.place(partition).and_then(|place| view.partitions.get(&place));
-                        seen.is_some_and(|seen| seen.replicas == *replicas)
-                    })
-                };
                 while !has_moved() && director.during_load_until(Some(director.now().after(TICK))).await {}
                 Ok(())
             }

@@ -17,6 +17,7 @@ use tribunal_engine::message::TopicRef;
 
 use super::{Cluster, quota};
 use crate::client::Pausable;
+use crate::faults::Node;
 use crate::topics;
 use crate::workload::Workload;
 
@@ -42,15 +43,39 @@ pub struct Leftovers {
     pub topics: BTreeMap<String, Option<String>>,
     /// The ids of groups.
     pub groups: BTreeSet<String>,
-    /// The `end` commands of hooks whose `begin` has started.
-    pub hooks_due: Vec<String>,
+    /// The faults whose `begin` has started, and whose `end` has not succeeded.
+    pub hooks_due: Vec<Due>,
     /// Why something could not be deleted.
     #[serde(skip)]
     pub problem: Option<String>,
 }
 
+/// A fault that has not been ended.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Due {
+    /// What is needed to call its `end`. The command itself is only in the file of hooks.
+    Fault {
+        /// The action of the hook.
+        action: String,
+        /// Its target.
+        node: Node,
+    },
+    /// Earlier releases listed the command, which can contain a secret.
+    Command(String),
+}
+
+impl std::fmt::Display for Due {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Due::Fault { action, node } => write!(to, "the fault `{action}` of node {}", node.id),
+            Due::Command(_) => write!(to, "a fault whose `end` command is in {FILE}"),
+        }
+    }
+}
+
 impl Leftovers {
-    /// Whether nothing is left in the cluster.
+    /// Whether no topic and no group is left in the cluster.
     #[must_use]
     pub fn is_clean(&self) -> bool {
         self.topics.is_empty() && self.groups.is_empty()
@@ -59,7 +84,7 @@ impl Leftovers {
 
 /// The list. The caller keeps other processes out of its directory meanwhile.
 pub(super) struct Created {
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     list: RefCell<Leftovers>,
 }
 
@@ -77,10 +102,10 @@ impl Created {
 
     pub(super) fn begin(folder: &Path, cluster_id: &str, prefix: &str) -> Result<Created, String> {
         let created = Created::open(folder)?;
-        if !created.left().is_clean() {
+        if !created.left().is_clean() || !created.left().hooks_due.is_empty() {
             let folder = folder.display();
             return Err(format!(
-                "{folder}/{FILE} lists what an earlier run has left. Delete that with `tribunal bench --clean {folder}`, or choose another --out"
+                "{folder}/{FILE} lists what an earlier run has left. Clean up with `tribunal bench --clean {folder}`, or choose another --out"
             ));
         }
         created.update(|list| {
@@ -92,6 +117,33 @@ impl Created {
             }
         })?;
         Ok(created)
+    }
+
+    /// The list that an earlier run has left in a directory, if it is of this cluster. `source` says where the id is from.
+    pub(super) fn of_earlier_run(folder: &Path, cluster_id: &str, source: &str) -> Result<Created, String> {
+        let folder = if folder.ends_with(FILE) {
+            folder.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."))
+        } else {
+            folder
+        };
+        let (created, file) = (Created::open(folder)?, folder.join(FILE));
+        let (list, file) = (created.left(), file.display());
+        let is_own =
+            |name: &String| !list.prefix.is_empty() && name.starts_with(&format!("{}-", list.prefix));
+        if list.format != 1 {
+            Err(format!(
+                "{file} does not exist, or is of another version: pass the directory that `tribunal bench` printed"
+            ))
+        } else if list.cluster_id != cluster_id {
+            Err(format!(
+                "{file} is of cluster {}, but {source} cluster {cluster_id}. Nothing was deleted",
+                list.cluster_id
+            ))
+        } else if let Some(name) = list.topics.keys().chain(&list.groups).find(|name| !is_own(name)) {
+            Err(format!("{file} lists {name}, which that run cannot have created. Nothing was deleted"))
+        } else {
+            Ok(created)
+        }
     }
 
     pub(super) fn left(&self) -> Leftovers {
@@ -255,23 +307,8 @@ pub fn folder_of(path: &Path) -> &Path {
 /// # Errors
 /// There is no such list, or it is of another cluster.
 pub fn clean(folder: &Path, cluster: &Cluster, waiting: impl Fn(&str)) -> Result<[Leftovers; 2], String> {
-    let folder = folder_of(folder);
-    let (created, file) = (Created::open(folder)?, folder.join(FILE));
-    let (before, file) = (created.left(), file.display());
-    let is_own =
-        |name: &String| !before.prefix.is_empty() && name.starts_with(&format!("{}-", before.prefix));
-    if before.format != 1 {
-        return Err(format!(
-            "{file} does not exist, or is of another version: pass the directory that `tribunal bench` printed"
-        ));
-    } else if before.cluster_id != cluster.id {
-        return Err(format!(
-            "{file} is of cluster {}, but --bootstrap leads to cluster {}. Nothing was deleted",
-            before.cluster_id, cluster.id
-        ));
-    } else if let Some(name) = before.topics.keys().chain(&before.groups).find(|name| !is_own(name)) {
-        return Err(format!("{file} lists {name}, which that run cannot have created. Nothing was deleted"));
-    }
+    let created = Created::of_earlier_run(folder, &cluster.id, "--bootstrap leads to")?;
+    let before = created.left();
     block_on(async { created.delete_all(&cluster.kafka(), waiting).await });
     Ok([before, created.left()])
 }

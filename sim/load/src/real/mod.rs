@@ -2,6 +2,7 @@
 
 mod admission;
 mod created;
+mod hook_file;
 mod hooks;
 mod machine;
 mod prepare;
@@ -9,8 +10,9 @@ mod quota;
 mod session;
 mod survey;
 
-pub use created::{Leftovers, clean, folder_of};
-pub use hooks::HookFile;
+pub use created::{Due, Leftovers, clean, folder_of};
+pub use hook_file::HookFile;
+pub use hooks::{HOOK_OUTPUT_BYTES, end_faults};
 pub use prepare::{Cluster, Faults, Options, Prepared};
 pub use quota::QUOTA_WAIT_MAX;
 pub use session::Measured;

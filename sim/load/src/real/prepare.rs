@@ -174,7 +174,7 @@ pub struct Prepared {
     pub(super) options: Options,
     /// Eight random hexadecimal digits, which are in every name.
     pub id: String,
-    /// The commands of the hooks that can run.
+    /// The programs of the hooks that can run.
     hooks: BTreeSet<String>,
     /// The topic settings that `bench` chose and the cluster refuses.
     pub(super) left_out: Vec<&'static str>,
@@ -253,6 +253,18 @@ impl Prepared {
             Workload::new(plan, self.options.style.clone(), warm_up, &format!("{}-{number}", self.prefix()));
         workload.left_out.clone_from(&self.left_out);
         workload
+    }
+
+    /// The file of hooks, if one of them can run.
+    pub(super) fn hook_file(&self) -> Option<&HookFile> {
+        let Faults::Injected(file) = &self.options.faults else { return None };
+        file.as_ref().filter(|_| !self.hooks.is_empty())
+    }
+
+    /// The whole commands of the hooks. They can contain secrets, so they are not in the plan.
+    #[must_use]
+    pub fn hook_commands(&self) -> Vec<String> {
+        self.hook_file().into_iter().flat_map(HookFile::with_arguments).collect()
     }
 
     pub(super) fn is_watching(&self) -> bool {

@@ -17,10 +17,10 @@ use tribunal_scenario::{Diagnostic, Plan, Scenario};
 use tribunal_sim::campaign::search::{Bound, HOLD, Search};
 use tribunal_sim::campaign::{Campaign, CampaignOptions, Ended, Gathered, SeedResult};
 
+use super::{Prepared, quota};
 use super::created::{Created, Leftovers, Real};
 use super::hooks::Runner;
 use super::machine::Machine;
-use super::{Faults, Prepared, quota};
 use crate::beside::{Fired, Observed, RealRun, Sample};
 use crate::board::{Budget, Interrupts};
 use crate::nanos;
@@ -52,6 +52,7 @@ struct Session<'a> {
     prepared: &'a Prepared,
     folder: &'a Path,
     created: &'a Created,
+    hooks: Option<Runner<'a>>,
     interrupts: &'a Interrupts,
     progress: &'a dyn Fn(&Progress),
     machine: Machine,
@@ -94,6 +95,10 @@ impl Prepared {
             notes: [&self.options.notes[..], &self.options.warnings].concat(),
             ..Bench::default()
         };
+        let hooks = match self.hook_file().map(|file| Runner::new(file, &created)).transpose() {
+            Ok(hooks) => hooks,
+            Err(why) => return (Err(why), Leftovers::default()),
+        };
         let (mut observed, mut unwritten) = (self.cluster.observed(), Vec::new());
         let (gathered, mut extras, result) = block_on(async {
             let kafka = self.cluster.kafka();
@@ -101,6 +106,7 @@ impl Prepared {
                 prepared: &self,
                 folder,
                 created: &created,
+                hooks,
                 interrupts,
                 progress,
                 machine: Machine { platform: RealPlatform::of_client(), threads: self.options.threads },
@@ -222,7 +228,6 @@ impl Session<'_> {
         };
         let replaced = quota::watch((self.kafka, &self.admin), replace, goes_on).await;
         replaced.ok_or("it was interrupted while it waited for the cluster's quota")??;
-        let file = if let Faults::Injected(file) = &options.faults { file.as_ref() } else { None };
         let setup = Setup {
             workload,
             access: &prepared.cluster.access,
@@ -231,7 +236,7 @@ impl Session<'_> {
             interrupts: self.interrupts,
             is_watching: prepared.is_watching(),
             grace,
-            hooks: &Runner { file, created: self.created },
+            hooks: self.hooks.as_ref().map(|hooks| hooks as _),
             progress: &|progress| (self.progress)(&Progress { run: name.to_owned(), ..progress.clone() }),
         };
         run(&self.machine, &setup).await

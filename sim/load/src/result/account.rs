@@ -41,6 +41,13 @@ impl Judgement<'_> {
             // Nobody knows whether the cluster would have kept up.
             all.iter_mut().for_each(|facts| (facts.whole.behind, facts.whole.waiting) = (None, 0));
         }
+        for facts in all.iter_mut().filter(|_| run.view.deleted.is_some()) {
+            // Clients fail and fall behind without their topic, which is not the cluster's doing.
+            (facts.whole.behind, facts.whole.waiting, facts.whole.ended, facts.harm) = Default::default();
+            [&mut facts.stops, &mut facts.blocks]
+                .into_iter()
+                .for_each(|all| all.retain(|span| run.had_its_topics(*span)));
+        }
         let impact = Impact {
             runs: 1,
             abandoned_runs: run.is_interrupted.into(),

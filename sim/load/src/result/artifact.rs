@@ -62,6 +62,8 @@ pub(crate) fn artifact(
     for item in &mut artifact.not_tested {
         if let [Cause::Fault { name }] = &item.causes[..] {
             idle_faults.get(name).into_iter().for_each(|why| item.reason.clone_from(why));
+            // That entry says it for all runs.
+            bench.runs.iter_mut().for_each(|run| _ = run.unfinished.remove(name));
         }
     }
     guarantees(&mut artifact);
@@ -145,8 +147,9 @@ fn is_decided(artifact: &RunArtifact) -> Option<artifact::Expectation> {
     };
     let of_headline =
         || Some(headline(artifact)).filter(|it| it.word == Word::Undecided).map(|it| it.sentence);
+    let bench = artifact.bench.as_ref()?;
     let sentence =
-        artifact.bench.as_ref()?.doubts().into_iter().next().or_else(of_verdict).or_else(of_headline)?;
+        bench.deletion().into_iter().chain(bench.doubts()).next().or_else(of_verdict).or_else(of_headline)?;
     Some(artifact::Expectation {
         text: "the measurement is conclusive".to_owned(),
         causes: Vec::new(),

@@ -12,6 +12,7 @@ use tribunal_sim::judge::exhibit::{WINDOWS, stop_lanes};
 use tribunal_sim::judge::measure::{ClientEvents, STOP_MIN, Span};
 
 use super::{Judgement, Period, is_produce};
+use crate::faults::Cut;
 use crate::{nanos, timing};
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -168,16 +169,20 @@ impl Judgement<'_> {
     /// Faults, and the leader changes of about the same moment together.
     fn story(&self) -> Vec<StoryStep> {
         let mut steps = Vec::new();
-        for FaultBand { name, action, target, start_ns, end_ns, .. } in
-            self.periods.iter().map(|period| self.band(period))
-        {
+        for period in &self.periods {
+            let FaultBand { name, action, target, start_ns, end_ns, .. } = self.band(period);
+            let end = if period.firing.cut == Some(Cut::Operation) {
+                "has not finished, and the load ends"
+            } else {
+                "has ended"
+            };
             steps.push(StoryStep {
                 at_ns: start_ns,
                 text: format!("Fault {name} begins: {action} {target}."),
             });
             steps.extend(
                 (end_ns - start_ns >= nanos(STOP_MIN))
-                    .then(|| StoryStep { at_ns: end_ns, text: format!("Fault {name} has ended.") }),
+                    .then(|| StoryStep { at_ns: end_ns, text: format!("Fault {name} {end}.") }),
             );
         }
         for together in

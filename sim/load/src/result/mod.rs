@@ -5,6 +5,7 @@ mod artifact;
 mod exhibit;
 mod facts;
 mod periods;
+mod unfinished;
 
 use std::collections::BTreeMap;
 
@@ -118,6 +119,11 @@ impl Run {
         Span { start: self.schedule.start, end: self.schedule.end }
     }
 
+    /// False for a wait that may have been one for a deleted topic, and so says nothing about the cluster.
+    fn had_its_topics(&self, wait: Span) -> bool {
+        self.view.deleted.is_none_or(|(_, noticed)| wait.end.after(STOP_MIN) < noticed)
+    }
+
     /// A time as reports have it.
     fn ns(&self, at: Instant) -> u64 {
         nanos(at.since(self.schedule.origin))
@@ -151,6 +157,7 @@ impl<'a> Judgement<'a> {
         }
         counts.consumed = run.readings.iter().map(|reading| reading.consumed).sum();
         outages.values_mut().for_each(|spans| *spans = merged(std::mem::take(spans)));
+        outages.values_mut().for_each(|spans| spans.retain(|span| run.had_its_topics(*span)));
         let periods = periods::of(run, &outages);
         let of_cluster = periods.iter().filter(|period| period.firing.clients.is_empty());
         let evidence = Evidence {
@@ -292,6 +299,8 @@ impl<'a> Judgement<'a> {
             throttled_ns: nanos(run.throttled()),
             generator_limit: self.generator_limit.clone(),
             stopped: run.stopped.clone(),
+            topic_deleted: run.view.deleted.is_some(),
+            unfinished: self.unfinished(),
             drain_ns: run.drained.map(nanos),
             leader_changes: changes.collect(),
             hooks: run.injected.hooks.clone(),

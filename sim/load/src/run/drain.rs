@@ -44,9 +44,6 @@ impl<P: Platform> Director<'_, P> {
 
     async fn probe(&self) -> Probes {
         let places: Vec<Place> = self.view.borrow().partitions.keys().copied().collect();
-        if self.view.borrow().replaced.is_some() {
-            return places.into_iter().map(|place| (place, Err("a topic was replaced".to_owned()))).collect();
-        }
         probe(&self.kafka, &self.board, places.into_iter()).await
     }
 
@@ -110,10 +107,6 @@ impl<P: Platform> Director<'_, P> {
         }
         self.refresh().await;
         self.read_settings().await;
-        if let Some(topic) = self.view.borrow().replaced {
-            let logs = reader.logs.iter_mut().filter(|(place, _)| place.0 == topic);
-            logs.for_each(|(_, log)| log.unread = Some("its topic was replaced".to_owned()));
-        }
         reader.logs
     }
 }

@@ -51,7 +51,7 @@ pub(crate) struct Setup<'a> {
     pub(crate) is_watching: bool,
     /// How long after the load overdue records are still sent.
     pub(crate) grace: Duration,
-    pub(crate) hooks: &'a dyn Hooks,
+    pub(crate) hooks: Option<&'a dyn Hooks>,
     pub(crate) progress: &'a dyn Fn(&Progress),
 }
 
@@ -192,10 +192,10 @@ impl<P: Platform> Director<'_, P> {
         if let Some(refusal) = self.kafka.refusal().error() {
             self.board.fail(|| refusal.to_string());
         }
-        self.is_interrupted() || self.board.failure.get().is_some()
+        self.is_interrupted() || self.board.failure.get().is_some() || self.view.borrow().deleted.is_some()
     }
 
-    /// What `work` gives, unless the run is interrupted or fails first.
+    /// What `work` gives, unless the run is interrupted, fails or loses a topic first.
     async fn unless_aborted<T>(&self, work: impl Future<Output = T>) -> Option<T> {
         match select(pin!(self.wait(Duration::MAX, || self.must_abort())), pin!(work)).await {
             Either::Left(_) => None,
@@ -231,6 +231,7 @@ impl<P: Platform> Director<'_, P> {
         if let Some(why) = self.board.failure.get() {
             return Err(why.clone());
         }
+        let logs = self.void_if_deleted().or(logs);
         let (mut sends, mut timings, mut busy) = (BTreeMap::new(), BTreeMap::<_, Timing>::new(), 0.0_f64);
         for mut thread in threads {
             sends.append(&mut thread.sends);
@@ -269,6 +270,16 @@ impl<P: Platform> Director<'_, P> {
             is_over_budget: self.board.is_over_budget.load(Relaxed),
             drained: self.backlog.get().1,
         })
+    }
+
+    /// If a topic was deleted, whatever the final read has found says nothing about the cluster. Returns the logs as unread then.
+    fn void_if_deleted(&self) -> Option<BTreeMap<Place, FinalLog>> {
+        let view = self.view.borrow();
+        let why = format!("topic {} was deleted during the run", self.setup.workload.topics[view.deleted?.0]);
+        let unread = |place: &Place| (*place, FinalLog { unread: Some(why.clone()), ..FinalLog::default() });
+        let logs = view.partitions.keys().map(unread).collect();
+        self.stopped.replace(Some(why));
+        Some(logs)
     }
 
     /// Waits for leaders, starts the clients, and waits until consumers have their positions.
@@ -361,9 +372,6 @@ impl<P: Platform> Director<'_, P> {
     /// Why the cluster must not get more load.
     fn danger(&self, now: Instant) -> Option<String> {
         let (view, workload, settings) = (self.view.borrow(), &self.setup.workload, self.settings.borrow());
-        if let Some(topic) = view.replaced {
-            return Some(format!("somebody deleted topic {} and created it again", workload.topics[topic]));
-        }
         let (0, calm_since) = self.active_faults.get() else { return None };
         let is_below = |(place, seen): &(&Place, &crate::view::Partition)| {
             let least = settings[place.0].min_insync_replicas.unwrap_or(1).min(seen.replicas.len());

@@ -4,11 +4,13 @@ use std::convert::Infallible;
 use std::sync::atomic::Ordering::Relaxed;
 
 use futures_util::future::join3;
+use tribunal_engine::client::NewTopic;
 use tribunal_engine::driver::{Clock as _, Platform};
-use tribunal_engine::message::ConfigResourceType;
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::message::{ConfigResourceType, MetadataResponse};
 use tribunal_engine::time::Duration;
 
-use super::Director;
+use super::{Director, QUESTION_MAX};
 use crate::{faults, topics};
 
 /// How often Metadata is requested, unless it is so large that it gets this time for each partition.
@@ -58,13 +60,30 @@ impl<P: Platform> Director<'_, P> {
         let response =
             self.clock().timeout(PATIENCE, self.admin.describe(Some(workload.topics.clone()))).await;
         let Some(response) = response.ok().and_then(|outcome| outcome.ok()) else { return };
+        self.view.borrow_mut().take(workload, &response, self.now());
+        let deleted = self.find_deleted(&response).await;
         let mut view = self.view.borrow_mut();
-        view.take(workload, &response, self.now());
+        view.deleted = view.deleted.or(deleted.map(|topic| (topic, self.now())));
         for (topic, count) in self.board.partitions.iter().enumerate() {
             let last =
                 view.partitions.range(..(topic + 1, 0)).next_back().filter(|(place, _)| place.0 == topic);
             count.fetch_max(last.map_or(0, |(place, _)| place.1 + 1), Relaxed);
         }
+    }
+
+    /// A topic that the response lacks, if it was deleted. A broker that lags behind lacks a new topic too, so the controller is asked
+    /// whether the name is taken. It checks that before anything else about a new topic.
+    async fn find_deleted(&self, response: &MetadataResponse) -> Option<usize> {
+        let unknown =
+            response.topics.iter().find(|topic| topic.error == ErrorCode::UnknownTopicOrPartition)?;
+        let name = unknown.name.as_ref()?;
+        let question = self.admin.validate_topics(vec![NewTopic::new(name.as_str(), 1, 1)]);
+        let answer = self.clock().timeout(QUESTION_MAX, question).await.ok()?.ok()?.pop()?.error;
+        let is_free = matches!(
+            answer,
+            ErrorCode::None | ErrorCode::PolicyViolation | ErrorCode::InvalidReplicationFactor
+        );
+        self.setup.workload.topics.iter().position(|own| is_free && own == name)
     }
 
     pub(super) async fn read_settings(&self) {

@@ -2,6 +2,7 @@
 
 mod products;
 mod runs;
+mod unfinished;
 mod workloads;
 mod worlds;
 

@@ -4,10 +4,11 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use futures_util::future::LocalBoxFuture;
-use tribunal_engine::client::ClientSecurity;
-use tribunal_engine::driver::{Platform as _, Spawner as _};
-use tribunal_engine::id::NodeId;
+use futures_util::future::{LocalBoxFuture, join};
+use tribunal_engine::client::{Admin, ClientSecurity};
+use tribunal_engine::driver::{Clock as _, Platform as _, Spawner as _};
+use tribunal_engine::id::{NodeId, TopicId};
+use tribunal_engine::message::TopicRef;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::Duration;
 use tribunal_runtime::SimPlatform;
@@ -50,9 +51,8 @@ struct Calls(RefCell<Vec<(String, Edge, NodeId)>>);
 
 impl Hooks for Calls {
     fn call<'a>(&'a self, action: &'a str, edge: Edge, node: &'a Node) -> LocalBoxFuture<'a, Option<Call>> {
-        self.0.borrow_mut().push((action.to_owned(), edge, node.id));
-        let call =
-            Call { command: action.to_owned(), has_started: true, exit_code: Some(0), output: String::new() };
+        self.0.borrow_mut().push((action.to_owned(), edge, NodeId(node.id)));
+        let call = Call { program: action.to_owned(), has_started: true, exit: Ok(0) };
         Box::pin(async { Some(call) })
     }
 }
@@ -67,13 +67,45 @@ pub(super) fn scenario(cluster: &str, rest: &str) -> String {
     )
 }
 
-const GROUP: &str = "[consumer.billing]\ntopics = [\"orders\"]\nmembers = 1\n\
+pub(super) const GROUP: &str = "[consumer.billing]\ntopics = [\"orders\"]\nmembers = 1\n\
                      config = { \"auto.offset.reset\" = \"earliest\", \"session.timeout.ms\" = 6000 }\n";
 pub(super) const LEADER_DIES: &str =
     "[fault.dies]\nat = \"2s\"\naction = \"crash\"\ntarget = \"leader(orders/0)\"\nfor = \"5s\"\n";
 
-/// `really` gives the node that a hook acts on, if any. Every hook succeeds.
-fn play(text: &str, seed: u64, budget: u64, really: fn(Edge, NodeId) -> Option<NodeId>) -> Run {
+/// What somebody else does to the topic of a run, so long after its creation.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Meddling {
+    Deletes(Duration),
+    Replaces(Duration),
+}
+
+impl Meddling {
+    async fn act(self, platform: &SimPlatform, admin: &Admin<Pausable<SimPlatform>>, workload: &Workload) {
+        let (Meddling::Deletes(after) | Meddling::Replaces(after)) = self;
+        platform.clock().sleep(after).await;
+        admin
+            .delete_topics(vec![TopicRef { name: Some(workload.topics[0].clone()), id: TopicId::ZERO }])
+            .await;
+        if matches!(self, Meddling::Replaces(_)) {
+            admin.create_topics(topics::to_create(workload)).await;
+        }
+    }
+}
+
+/// The node that a hook acts on, if any. Every hook succeeds.
+type Really = fn(Edge, NodeId) -> Option<NodeId>;
+
+pub(super) fn play(text: &str, seed: u64, budget: u64, really: Really) -> Run {
+    play_with(text, seed, budget, really, None)
+}
+
+pub(super) fn play_with(
+    text: &str,
+    seed: u64,
+    budget: u64,
+    really: Really,
+    meddling: Option<Meddling>,
+) -> Run {
     let plan = tribunal_scenario::parse("test.toml", text).unwrap().0.variants.remove(0);
     let recorder = Rc::new(Recorder::new(ClusterView::of(&plan), Vec::new()));
     let mut cluster = Cluster::new(&plan, seed, &["bench".to_owned()], recorder, None);
@@ -90,17 +122,22 @@ fn play(text: &str, seed: u64, budget: u64, really: fn(Edge, NodeId) -> Option<N
             let admin = access.kafka(Pausable::new(platform.clone()), Rng::from_seed(seed)).admin();
             admin.create_topics(topics::to_create(&workload)).await;
             let setup = Setup {
-                workload,
+                workload: workload.clone(),
                 access: &access,
                 seed,
                 budget: &Arc::new(Budget::new(budget)),
                 interrupts: &Interrupts::default(),
                 is_watching: false,
                 grace: Duration::from_secs(10),
-                hooks: &*calls,
+                hooks: Some(&*calls),
                 progress: &|_| {},
             };
-            result.replace(Some(run(&Simulated(platform), &setup).await));
+            let other = async {
+                if let Some(meddling) = meddling {
+                    meddling.act(&platform, &admin, &workload).await;
+                }
+            };
+            result.replace(Some(join(run(&Simulated(platform.clone()), &setup), other).await.0));
         })
     };
     cluster.run_client("bench", Rc::new(process));

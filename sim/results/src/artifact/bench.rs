@@ -1,6 +1,11 @@
 //! What `tribunal bench` adds to an artifact: the real cluster, and what was measured in each run.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
+
+/// The file beside a report that has the arguments and the output of its hooks. Only its owner can read it.
+pub const HOOK_LOG: &str = "hooks.log";
 
 /// A measurement of a real cluster. In its artifact every time is real, and counts from the start of a run's warm-up.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,6 +88,12 @@ pub struct BenchRun {
     pub generator_limit: Option<String>,
     /// Why the load stopped before its end; absent if it did not.
     pub stopped: Option<String>,
+    /// Whether the reason is that somebody deleted one of its topics. Nothing was verified then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub topic_deleted: bool,
+    /// The faults that did not happen or did not finish in this run, each with a sentence without its capital letter and full stop.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unfinished: BTreeMap<String, String>,
     /// How long consumers took to drain the backlog of an OpenMessaging workload; absent if there was none or they did not.
     pub drain_ns: Option<u64>,
     /// By time.
@@ -127,7 +138,10 @@ pub struct LeaderChange {
 pub struct HookRun {
     /// The name of the fault.
     pub fault: String,
-    /// The program and its arguments, without secrets.
+    /// Which command of which hook: `crash.begin`. Empty in the files of earlier releases.
+    #[serde(default)]
+    pub name: String,
+    /// The program, without its arguments.
     pub command: String,
     /// When it started.
     pub start_ns: u64,
@@ -135,7 +149,7 @@ pub struct HookRun {
     pub end_ns: u64,
     /// Absent if it did not start, timed out or was killed.
     pub exit_code: Option<i32>,
-    /// The end of its output, or why it has no exit code.
+    /// Why it has no exit code; empty if it has one. What it printed is only in [`HOOK_LOG`].
     pub output: String,
 }
 

@@ -21,6 +21,7 @@ mod load;
 mod loss;
 mod metrics;
 mod older;
+mod older_hooks;
 mod older_impact;
 mod operation;
 mod playback;
@@ -35,7 +36,9 @@ use std::fmt;
 
 pub use alerts::{AlertFinding, AlertRule, AlertTrial, FindingKind, FiredAlert, RuleStatus};
 pub use assumption::Assumption;
-pub use bench::{Bench, BenchLatency, BenchRun, HookRun, LeaderChange, Limit, Product, RateSearch, RateStep};
+pub use bench::{
+    Bench, BenchLatency, BenchRun, HOOK_LOG, HookRun, LeaderChange, Limit, Product, RateSearch, RateStep,
+};
 pub use beside::{Beside, BesideFigure, Unit};
 pub use configuration::{Coverage, NotTested, Setting, Warning};
 pub use connector::{CapturePoint, CaptureTrack, ConnectorFigures};
@@ -283,7 +286,7 @@ impl RunArtifact {
             older::derive_subjects(&mut artifact);
             artifact.variants.iter_mut().for_each(older_impact::derive);
         }
-        Ok(artifact)
+        older_hooks::without_arguments(artifact).map_err(ArtifactError::Json)
     }
 
     /// The artifact as one line of JSON, fields in declaration order, with a newline at the end.

@@ -28,7 +28,9 @@ pub(crate) enum Comparison<'a> {
 pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison<'_>> {
     let mut verdicts = artifact.variants.iter().flat_map(|variant| &variant.verdicts);
     // The runs of searches have different rates, and those of a generator at its limit measure the generator.
-    let is_unfair = |bench: &crate::artifact::Bench| !bench.searches.is_empty() || !bench.doubts().is_empty();
+    let is_unfair = |bench: &crate::artifact::Bench| {
+        !bench.searches.is_empty() || !bench.doubts().is_empty() || bench.deletion().is_some()
+    };
     if verdicts.any(|verdict| verdict.outcome == Outcome::Broken)
         || artifact.is_search()
         || artifact.bench.as_ref().is_some_and(is_unfair)

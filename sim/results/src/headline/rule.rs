@@ -101,7 +101,9 @@ impl<'a> Scope<'_, 'a> {
             self.outage(),
             self.erased(),
             self.obstacle(ObstacleKind::Undecided, Rank::Undecided, Word::Undecided),
-            self.untested().or_else(|| self.undecided().or_else(|| self.waiting()).filter(|_| !has_ended)),
+            self.topic_deleted()
+                .or_else(|| self.untested())
+                .or_else(|| self.undecided().or_else(|| self.waiting()).filter(|_| !has_ended)),
         ];
         let doubts = self.artifact.bench.iter().flat_map(crate::artifact::Bench::doubts);
         let is_meant = |search: &&RateSearch| self.variants.iter().any(|it| it.label == search.variant);
@@ -389,6 +391,12 @@ impl<'a> Scope<'_, 'a> {
         let finding =
             Finding::new(Rank::Outage, Word::Unavailable, Some(variant), &format::sentence(&sentence));
         Some(Finding { stop_ns: Some(*length_ns), ..finding })
+    }
+
+    /// It is the reason for whatever else a measurement did not test or decide.
+    fn topic_deleted(self) -> Option<Finding<'a>> {
+        let sentence = self.artifact.bench.as_ref()?.deletion()?;
+        Some(Finding::new(Rank::Undecided, Word::Undecided, None, &sentence))
     }
 
     /// The run proves nothing, or not what it was meant to.

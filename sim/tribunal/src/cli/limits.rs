@@ -45,6 +45,10 @@ fn of_real_programs() -> impl IntoIterator<Item = Limit> {
             &show(tribunal_try::COMMAND_MAX),
         ),
         limit("Size of its output", &tribunal_try::COMMAND_OUTPUT.size()),
+        limit(
+            "The part of it that `commands.log` keeps if it fails",
+            &size(tribunal_try::FAILURE_OUTPUT_BYTES),
+        ),
         limit("Commands or requests of `--load` at once", &tribunal_try::CALLS_MAX),
         limit("Time that each takes", &show(tribunal_try::CALL_MAX)),
         limit(
@@ -59,6 +63,10 @@ fn of_real_programs() -> impl IntoIterator<Item = Limit> {
             &tribunal_load::generated::TOPICS_MAX,
         ),
         limit("Size of its workload, driver and hooks files", &FileLimit::SETTINGS.size()),
+        limit(
+            "Output of each call of a hook that `hooks.log` keeps",
+            &size(tribunal_load::real::HOOK_OUTPUT_BYTES),
+        ),
         limit("Runs of each variant in `bench`", &super::bench::REPEAT_MAX),
         limit(
             "Time for which a request of `bench` waits for `controller_mutation_rate`",

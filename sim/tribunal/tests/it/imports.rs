@@ -26,7 +26,7 @@ fn allowed(name: &str) -> Option<String> {
         "alerts" => "engine exporter process results settings",
         "scenario" => &format!("{COMPONENTS} {MODELS} settings"),
         "sim" => &format!("{COMPONENTS} {MODELS} settings runtime scenario results alerts worlds"),
-        "load" => "engine security settings scenario results sim",
+        "load" => "engine security process settings scenario results sim",
         "try" => "engine registry serve stage process scenario results",
         "tribunal" | "bench" => return None,
         _ => panic!("say here what the crate {name} may import"),

@@ -1,6 +1,7 @@
-//! No output has a secret of a settings file. Every secret in these tests contains `hunter`.
+//! No output has a secret of a settings file, of a scenario or of a command. Every secret in these tests contains `hunter`.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use crate::command::{folder, tribunal};
@@ -59,4 +60,43 @@ fn serve_names_only_the_number_of_a_line_that_is_not_a_setting() {
         "{said}"
     );
     assert!(!said.contains("hunter"), "{said}");
+}
+
+#[test]
+fn a_report_has_no_header_and_no_foreign_setting_of_its_scenario() {
+    let folder = folder("secrets-scenario");
+    let scenario = "format = 1\nname = 'A'\nrun.duration = '1s'\ntopic.t = { partitions = 1, replication = 3 }\n[producer.p]\ntopic = 't'\n\
+        rate = '10/s'\nheaders.Authorization = 'Bearer hunter'\nproperties = \"acks=all\\nstripe.key=hunter\"\n\
+        config.'sasl.kerberos.kinit.cmd' = 'kinit hunter'\n";
+    fs::write(folder.join("a.toml"), scenario).expect("written");
+    let output = tribunal(&folder, "run a.toml --seed 1 --no-advice --out out");
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
+    assert!(output.status.success() && !said.contains("hunter"), "{said}");
+    let written = texts(&folder.join("out"));
+    assert!(written.iter().any(|text| text.contains("stripe.key=(hidden)")));
+    assert!(written.iter().all(|text| !text.contains("hunter")));
+}
+
+#[test]
+fn try_repeats_neither_the_arguments_nor_the_output_of_a_command() {
+    let folder = folder("secrets-try");
+    fs::write(folder.join("orders"), "one\n").expect("written");
+    // A log of an earlier release, which everybody could read.
+    fs::write(folder.join("app-0.log"), "").expect("written");
+    for (arguments, says) in [
+        ("TOKEN=hunter", "put `--` before"),
+        ("-- TOKEN=hunter true", "cannot start the first word"),
+        ("--start-timeout 1s -- echo hunter", "Its output is in ./app-0.log"),
+    ] {
+        let output = tribunal(
+            &folder,
+            &format!("try --input orders=orders --port 0 --out . --junit junit.xml {arguments}"),
+        );
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
+        assert!(output.status.code() == Some(2) && said.contains(says) && !said.contains("hunter"), "{said}");
+    }
+    let log = folder.join("app-0.log");
+    assert_eq!(fs::metadata(&log).expect("a log").permissions().mode() & 0o777, 0o600);
+    assert!(fs::read_to_string(&log).expect("text").contains("hunter"));
+    assert_eq!(texts(&folder).iter().filter(|text| text.contains("hunter")).count(), 1);
 }

@@ -4,11 +4,13 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
+use tribunal_process::private::missing_program;
 use tribunal_process::{Group, Signal};
 use tribunal_stage::Stage;
 
-use super::{End, Environment, GRACE, Life, Log};
+use super::{End, Environment, GRACE, Life};
 use crate::command::COMMAND_MAX;
+use crate::log::Log;
 use crate::setup::Service;
 
 const RESTART: Duration = Duration::from_secs(1);
@@ -179,7 +181,7 @@ impl Instance {
         if self.process.is_none() && self.ending.is_none() && self.held_down == 0 && now >= self.not_before {
             let group = self.spawn(&self.service.command).map_err(|error| {
                 let program = self.service.command.first().cloned().unwrap_or_default();
-                format!("cannot start `{}`: {error}", program.display())
+                format!("cannot start {}: {error}", missing_program(&program.to_string_lossy()))
             })?;
             self.process = Some(Process {
                 group,

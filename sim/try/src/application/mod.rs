@@ -3,7 +3,6 @@
 mod connections;
 mod environment;
 mod instance;
-mod log;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -13,8 +12,7 @@ use tribunal_stage::{Hold, Stage, spawn};
 
 pub(crate) use self::environment::{Environment, VARIABLES};
 use self::instance::Instance;
-pub use self::log::LOG_BYTES_MAX;
-pub(crate) use self::log::Log;
+use crate::log::Log;
 use crate::setup::Setup;
 
 /// From SIGTERM to SIGKILL, as in Kubernetes.
@@ -74,8 +72,7 @@ pub(crate) struct Application {
 impl Application {
     pub(crate) fn new(stage: &Stage, setup: &Setup, common: &Environment) -> Result<Application, String> {
         let instances = setup.instances().enumerate().map(|(index, (service, place))| {
-            let path = setup.folder.join(format!("{}.log", setup.instance_name(index)));
-            let log = Log::create(path.clone()).map_err(|error| format!("{}: {error}", path.display()))?;
+            let log = Log::create(setup.folder.join(format!("{}.log", setup.instance_name(index))))?;
             let environment = common
                 .clone()
                 .of_client(stage, index)

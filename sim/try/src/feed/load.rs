@@ -10,6 +10,7 @@ use tribunal_stage::{Stage, spawn, within};
 
 use super::template::Template;
 use crate::command;
+use crate::log::Log;
 
 /// So many commands or requests of a load run at once.
 pub const CALLS_MAX: usize = 8;
@@ -117,14 +118,14 @@ impl Load {
     }
 
     /// `Ok` if the service has confirmed the record.
-    pub(crate) async fn call(&self, stage: &Stage, number: u32) -> Result<(), String> {
+    pub(crate) async fn call(&self, stage: &Stage, number: u32, log: &Log) -> Result<(), String> {
         let (address, request) = match &self.call {
             Call::Request(http) => http.fill(number)?,
             Call::Command(line) => {
                 let done = command::run(stage, command::shell(&line.text(number)), CALL_MAX)
                     .await
                     .map_err(|error| error.to_string())?;
-                return if done.status.success() { Ok(()) } else { Err(done.words()) };
+                return if done.status.success() { Ok(()) } else { Err(done.failure("--load", log.clone())) };
             }
         };
         let exchange = async {

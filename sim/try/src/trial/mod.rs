@@ -17,6 +17,7 @@ use std::time::Duration;
 use tribunal_engine::client::{Consumer, NewTopic, Producer};
 use tribunal_engine::driver::real::{RealPlatform, seed};
 use tribunal_engine::id::TopicName;
+use tribunal_process::private;
 use tribunal_registry::Registry;
 use tribunal_stage::{Stage, http, sleep, spawn};
 
@@ -29,6 +30,7 @@ use crate::evidence::numbers::first_number;
 use crate::evidence::totals::Totals;
 use crate::evidence::writes::Writes;
 use crate::feed::Maker;
+use crate::log::Log;
 use crate::matching::Learned;
 use crate::progress::{Now, Progress, Trouble};
 use crate::setup::Setup;
@@ -36,6 +38,8 @@ use crate::setup::Setup;
 const TICK: Duration = Duration::from_millis(10);
 /// What `--check` reads.
 const INPUTS_FILE: &str = "check-inputs.jsonl";
+/// What `--check`, `--processed` and `--load` print when they fail.
+const COMMAND_LOG: &str = "commands.log";
 
 /// A trial that runs. Each set of the stage's ports is an instance.
 pub struct Trial {
@@ -53,6 +57,7 @@ pub struct Trial {
     reader: Consumer<RealPlatform>,
     /// The inputs, for `--check`.
     inputs_file: Option<File>,
+    command_log: Log,
     evidence: RefCell<Evidence>,
     progress: RefCell<Progress>,
     learned: RefCell<Learned>,
@@ -149,7 +154,7 @@ impl Trial {
         };
         evidence.logs.inputs = setup.inputs.iter().map(|input| input.topic.clone()).collect();
         let path = setup.folder.join(INPUTS_FILE);
-        let inputs_file = setup.check.as_ref().map(|_| File::create(&path)).transpose();
+        let inputs_file = setup.check.as_ref().map(|_| private::create(&path)).transpose();
         let trial = Rc::new(Trial {
             stage: stage.clone(),
             application: Rc::new(Application::new(stage, &setup, &environment)?),
@@ -160,6 +165,7 @@ impl Trial {
             producer: kafka.producer(&writing).map_err(|error| error.to_string())?,
             reader: kafka.consumer(&reading).map_err(|error| error.to_string())?,
             inputs_file: inputs_file.map_err(|error| format!("{}: {error}", path.display()))?,
+            command_log: Log::create(setup.folder.join(COMMAND_LOG))?,
             evidence: RefCell::new(evidence),
             progress: RefCell::default(),
             learned: RefCell::new(Learned::new(&setup.outputs, &setup.dead_letters)),

@@ -90,7 +90,7 @@ impl Trial {
                 self.evidence.borrow_mut().listed(self.stage.now(), &done.stdout);
                 return Ok(());
             }
-            Ok(done) => done.words(),
+            Ok(done) => done.failure("--processed", self.command_log.clone()),
             Err(error) => error.to_string(),
         };
         Err(format!("the command of --processed has failed: {why}"))
@@ -113,8 +113,10 @@ impl Trial {
                     sleep(100 * TICK).await;
                     continue;
                 }
-                Ok(done) if done.status.code() == Some(1) => Checked::Failed(done.words()),
-                Ok(done) => Checked::Unknown(done.words()),
+                Ok(done) => {
+                    let why = done.failure("--check", self.command_log.clone());
+                    if done.status.code() == Some(1) { Checked::Failed(why) } else { Checked::Unknown(why) }
+                }
                 Err(error) => Checked::Unknown(error.to_string()),
             });
         }

@@ -81,7 +81,7 @@ impl Trial {
         let trial = Rc::clone(self);
         spawn(async move {
             let Some(load) = &trial.setup.load else { return };
-            match load.call(&trial.stage, number).await {
+            match load.call(&trial.stage, number, &trial.command_log).await {
                 Ok(()) => {
                     trial.evidence.borrow_mut().records[record].is_accepted = true;
                     trial.write_down(None, number, [b"", &load.value(number)]);

@@ -31,16 +31,13 @@ fn in_words(mismatch: &Mismatch) -> String {
 }
 
 impl Trial {
-    /// A problem with what an instance has written last.
+    /// A problem with the place of what an instance has written.
     pub(super) async fn with_log(&self, instance: usize, problem: &str) -> String {
         // Its last words are still in the pipe.
         sleep(10 * TICK).await;
         let (log, hints) = (self.application.log(instance), self.unknown_topics());
-        let lines = [problem.to_owned()].into_iter().chain(hints).collect::<Vec<_>>().join("\n");
-        match log.tail().as_str() {
-            "" => lines,
-            tail => format!("{lines}\nThe end of {}:\n{tail}", log.path.display()),
-        }
+        let output = format!("Its output is in {}.", log.path.display());
+        [problem.to_owned()].into_iter().chain(hints).chain([output]).collect::<Vec<_>>().join("\n")
     }
 
     pub(super) fn unknown_topics(&self) -> Vec<String> {

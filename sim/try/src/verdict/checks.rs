@@ -17,13 +17,13 @@ impl Case<'_> {
                 Verdict::Broken,
                 "The command of --check fails after the faults, and passed before them.",
             )
-            .because([why]),
+            .because([format!("It ended with {why}.")]),
             Checked::Unknown(why) => Finding::new(
                 name,
                 Verdict::Undecided,
                 "The command of --check gave no answer after the faults.",
             )
-            .because([format!("It must exit with 0 or 1, but: {why}")]),
+            .because([format!("It must exit with 0 or 1, but: {why}.")]),
         })
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_engine::id::TopicName;
+use tribunal_process::private::missing_program;
 use tribunal_registry::Schema;
 use tribunal_try::faults::{INSTANCES_MAX, InputTable, STANDARD, TrialFile};
 use tribunal_try::{Hooks, INPUT_FILE, Input, Load, Service, Setup};
@@ -68,9 +69,13 @@ impl Arguments {
         } else {
             ""
         };
-        let text = FileLimit::SETTINGS
-            .read_text(path)
-            .map_err(|error| format!("{}{hint}", files::named(path, &error)))?;
+        let text = FileLimit::SETTINGS.read_text(path).map_err(|error| match hint {
+            "" => files::named(path, &error).to_string(),
+            _ => format!(
+                "cannot read {} as the file of a trial: {error}{hint}",
+                missing_program(&path.to_string_lossy())
+            ),
+        })?;
         let mut file = TrialFile::parse(&text).map_err(|why| format!("{}: {why}{hint}", path.display()))?;
         for named in file
             .inputs

@@ -13,7 +13,7 @@ use std::time::Duration;
 use clap::Args;
 pub(super) use text::{rates, sections};
 use tribunal_load::beside::{Hardware, Simulator};
-use tribunal_load::real::{self, Cluster, Leftovers, Measured, Prepared};
+use tribunal_load::real::{self, Cluster, HookFile, Leftovers, Measured, Prepared};
 use tribunal_load::{Bound, Interrupts};
 use tribunal_results::artifact::Product;
 use tribunal_results::format;
@@ -53,7 +53,7 @@ pub(super) struct Arguments {
     /// OpenMessaging's driver file for the workload
     #[arg(long, value_name = "FILE", requires = "file")]
     driver: Option<PathBuf>,
-    /// Commands that inject the scenario's faults into brokers
+    /// Commands that inject the scenario's faults into brokers. With --clean, they end the faults that a run has left
     #[arg(long, value_name = "FILE", requires = "file", conflicts_with_all = ["watch", "no_faults", "find_rate"])]
     hooks: Option<PathBuf>,
     /// Inject no fault, and judge the cluster while you restart or upgrade it. Ctrl-C ends the load and gives the verdict
@@ -149,7 +149,7 @@ fn measure(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit>
         return streams.show(&plan).map(|()| Exit::Met);
     }
     writeln!(streams.err, "{plan}")?;
-    if !arguments.yes && !is_confirmed(streams)? {
+    if !arguments.yes && !is_confirmed(&prepared.hook_commands(), streams)? {
         return Ok(Exit::Usage);
     }
     let folder = arguments
@@ -194,7 +194,8 @@ fn measure(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit>
     }
 }
 
-fn is_confirmed(streams: &mut Streams<'_>) -> io::Result<bool> {
+/// The whole commands of hooks can contain secrets, so they are shown only on request.
+fn is_confirmed(hooks: &[String], streams: &mut Streams<'_>) -> io::Result<bool> {
     if !io::stdin().is_terminal() {
         writeln!(
             streams.err,
@@ -202,9 +203,14 @@ fn is_confirmed(streams: &mut Streams<'_>) -> io::Result<bool> {
         )?;
         return Ok(false);
     }
-    write!(streams.err, "Write to this cluster? [y/N] ")?;
+    let offer = if hooks.is_empty() { "" } else { "Enter s to see the arguments of the hooks. " };
+    write!(streams.err, "{offer}Write to this cluster? [y/N] ")?;
     let mut answer = String::new();
     io::stdin().lock().read_line(&mut answer)?;
+    if !hooks.is_empty() && answer.trim().eq_ignore_ascii_case("s") {
+        hooks.iter().try_for_each(|hook| writeln!(streams.err, "{}", tribunal_scenario::one_line(hook)))?;
+        return is_confirmed(&[], streams);
+    }
     let is_yes = ["y", "yes"].contains(&answer.trim().to_lowercase().as_str());
     if !is_yes {
         writeln!(streams.err, "Nothing was written.")?;
@@ -215,9 +221,12 @@ fn is_confirmed(streams: &mut Streams<'_>) -> io::Result<bool> {
 /// The command that deletes what a run has left.
 fn cleaner(arguments: &Arguments, folder: &Path) -> String {
     let path = |path: &Path| quoted(&path.display().to_string());
-    let client =
-        arguments.client.as_ref().map(|file| format!(" --client {}", path(file))).unwrap_or_default();
-    format!("tribunal bench --clean {} --bootstrap {}{client}", path(folder), quoted(&arguments.bootstrap))
+    let files = [("client", &arguments.client), ("hooks", &arguments.hooks)];
+    let files: String = files
+        .iter()
+        .filter_map(|(option, file)| Some(format!(" --{option} {}", path(file.as_ref()?))))
+        .collect();
+    format!("tribunal bench --clean {} --bootstrap {}{files}", path(folder), quoted(&arguments.bootstrap))
 }
 
 /// The first Ctrl-C ends the run, which then ends its faults and cleans up. Only a third gives that up.
@@ -301,11 +310,13 @@ fn say_what_is_left(
             hanging(&text, 2, streams.err_style.width)
         )?;
     }
-    for command in &left.hooks_due {
-        writeln!(
-            streams.err,
-            "warning: a fault has not been ended. Run this in the directory of the hooks: {command}"
-        )?;
+    if !left.hooks_due.is_empty() {
+        let text = format!(
+            "warning: the run has not ended {}. With --hooks FILE, --clean runs the `end` of each hook. If you have repaired the \
+             cluster yourself, delete created.json.",
+            format::listed(left.hooks_due.iter().map(ToString::to_string))
+        );
+        writeln!(streams.err, "{}", hanging(&text, 2, streams.err_style.width))?;
     }
     Ok((is_kept || left.is_clean()) && left.hooks_due.is_empty())
 }
@@ -319,8 +330,12 @@ fn amount(list: &Leftovers) -> String {
 }
 
 fn clean(arguments: &Arguments, folder: &Path, streams: &mut Streams<'_>) -> io::Result<Exit> {
-    let cluster =
-        Cluster::connect(input::access(arguments, &[], &mut Vec::new())?).map_err(io::Error::other)?;
+    let access = input::access(arguments, &[], &mut Vec::new())?;
+    if let Some(file) = &arguments.hooks {
+        let ended = HookFile::read(file).and_then(|hooks| real::end_faults(folder, &hooks));
+        ended.map_err(io::Error::other)?.iter().for_each(|sentence| _ = writeln!(streams.err, "{sentence}"));
+    }
+    let cluster = Cluster::connect(access).map_err(io::Error::other)?;
     let shown = progress::Shown::new(streams.err_style.terminal);
     let waiting = |why: &str| {
         shown.show(&tribunal_load::Progress {
@@ -336,6 +351,6 @@ fn clean(arguments: &Arguments, folder: &Path, streams: &mut Streams<'_>) -> io:
     if left.is_clean() {
         streams.show(&format!("Deleted {}.\n", amount(&before)))?;
     }
-    say_what_is_left(&left, false, &cleaner(arguments, folder), streams)?;
-    Ok(if left.is_clean() { Exit::Met } else { Exit::Inconclusive })
+    let is_clean = say_what_is_left(&left, false, &cleaner(arguments, folder), streams)?;
+    Ok(if is_clean { Exit::Met } else { Exit::Inconclusive })
 }

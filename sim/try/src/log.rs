@@ -1,9 +1,12 @@
-//! What an instance writes to stdout and stderr: its beginning, and the latest part.
+//! What an instance or a command writes to stdout and stderr: its beginning, and the latest part. It can contain secrets, so only
+//! the owner of the files can read it, and no message repeats it.
 
 use std::fs::{self, File};
 use std::io::{self, PipeWriter, Write};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
+
+use tribunal_process::private;
 
 /// The size of each of the two files.
 pub const LOG_BYTES_MAX: usize = 8 << 20;
@@ -21,25 +24,22 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    pub(super) fn create(path: PathBuf) -> io::Result<Log> {
+    pub(crate) fn create(path: PathBuf) -> Result<Log, String> {
         // That of an earlier trial, if there is one.
         _ = fs::remove_file(path.with_extension("first.log"));
-        let open = Open { file: File::create(&path)?, bytes: 0, has_first: false };
+        let file = private::create(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let open = Open { file, bytes: 0, has_first: false };
         Ok(Log { path, open: Arc::new(Mutex::new(open)) })
     }
 
     /// What is written to this goes to the log.
-    pub(super) fn pipe(&self) -> io::Result<PipeWriter> {
+    pub(crate) fn pipe(&self) -> io::Result<PipeWriter> {
         let ((mut reader, writer), mut log) = (io::pipe()?, self.clone());
         // A full disk must not stop the application.
         let copy =
             move || io::copy(&mut reader, &mut log).or_else(|_| io::copy(&mut reader, &mut io::sink()));
         std::thread::Builder::new().name("log".to_owned()).spawn(copy)?;
         Ok(writer)
-    }
-
-    pub(crate) fn tail(&self) -> String {
-        crate::command::tail(&fs::read(&self.path).unwrap_or_default())
     }
 }
 
@@ -50,7 +50,7 @@ impl Write for Log {
             if !open.has_first {
                 fs::rename(&self.path, self.path.with_extension("first.log"))?;
             }
-            *open = Open { file: File::create(&self.path)?, bytes: 0, has_first: true };
+            *open = Open { file: private::create(&self.path)?, bytes: 0, has_first: true };
         }
         open.file.write(bytes).inspect(|written| open.bytes += written)
     }
@@ -71,6 +71,7 @@ mod tests {
         (0..30_000).for_each(|line| log.write_all(format!("{line:999}\n").as_bytes()).unwrap());
         let first = fs::read_to_string(folder.path().join("app-0.first.log")).unwrap();
         assert!(first.trim_start().starts_with("0\n") && first.len() <= LOG_BYTES_MAX);
-        assert!(log.tail().ends_with("29999") && fs::read(&log.path).unwrap().len() <= LOG_BYTES_MAX);
+        let latest = fs::read_to_string(&log.path).unwrap();
+        assert!(latest.ends_with("29999\n") && latest.len() <= LOG_BYTES_MAX);
     }
 }
