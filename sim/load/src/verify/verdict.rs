@@ -144,6 +144,8 @@ impl Evidence<'_> {
     /// What was not seen, and is needed to say that a guarantee holds.
     fn gap(&self, findings: &Findings, guarantee: Guarantee) -> Option<String> {
         match guarantee {
+            // Nothing was read then, and that is the reason to give.
+            _ if self.view.deleted.is_some() => None,
             Guarantee::NoSkippedRecords | Guarantee::AtLeastOnceProcessing if findings.deleted_unread > 0 => {
                 Some(format!(
                     "records were deleted before a consumer got to them: {}",
