@@ -335,7 +335,9 @@ fn clean(arguments: &Arguments, folder: &Path, streams: &mut Streams<'_>) -> io:
         let ended = HookFile::read(file).and_then(|hooks| real::end_faults(folder, &hooks));
         ended.map_err(io::Error::other)?.iter().for_each(|sentence| _ = writeln!(streams.err, "{sentence}"));
     }
-    let cluster = Cluster::connect(access).map_err(io::Error::other)?;
+    let hint =
+        arguments.hooks.as_ref().map_or(". If the run has left a fault, end it with --hooks FILE", |_| "");
+    let cluster = Cluster::connect(access).map_err(|why| io::Error::other(format!("{why}{hint}")))?;
     let shown = progress::Shown::new(streams.err_style.terminal);
     let waiting = |why: &str| {
         shown.show(&tribunal_load::Progress {
