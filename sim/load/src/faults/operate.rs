@@ -68,7 +68,7 @@ impl<P: Platform> Injector<'_, P> {
                     let seen = workload.place(partition).and_then(|place| view.partitions.get(&place));
                     seen.map(|seen| (seen.replicas.clone(), seen.isr().to_vec())).unwrap_or_default()
                 };
-                let before: Vec<_> = assignment.iter().map(|(partition, _)| seen(partition).0).collect();
+                let before: Vec<_> = assignment.keys().map(|partition| seen(partition).0).collect();
                 // Metadata lists a new replica as soon as it begins to copy.
                 let has_moved = || {
                     assignment.iter().zip(&before).all(|((partition, wanted), before)| {
