@@ -121,6 +121,9 @@ pub(crate) fn read_imports(
 }
 
 pub(crate) fn read_text(path: &Path, room: &mut usize) -> Result<String, String> {
+    if path.exists() && !path.is_file() {
+        return Err("it is not a regular file".to_owned());
+    }
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(*room as u64 + 1).read_to_end(&mut bytes));
     let left = room.checked_sub(read.map_err(|error| error.to_string())?);

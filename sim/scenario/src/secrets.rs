@@ -15,7 +15,7 @@ use tribunal_settings::{is_command, without_secrets};
 
 use super::bundle::{files, is_scenario};
 use super::diagnostic::{Sink, Span};
-use super::tree::{self, Entry, Kind, Node, Table};
+use super::tree::{self, Kind, Node, Table};
 
 const BLANKS: [char; 2] = [' ', '\t'];
 const QUOTES: [char; 2] = ['"', '\''];
@@ -51,7 +51,6 @@ fn hide_values(tree: &Table, text: &str) -> String {
     let mut values = Replaced::new();
     let mut axes = Vec::new();
     of_table(tree, text, &mut values, &mut axes);
-    of_headers(tree, text, &mut values);
     // A secret may come from the matrix.
     let matrix = tree.get("matrix").and_then(|entry| entry.node.table());
     for axis in matrix.into_iter().flat_map(|matrix| &matrix.entries).filter(|axis| axes.contains(&axis.key))
@@ -75,21 +74,6 @@ fn hide_values(tree: &Table, text: &str) -> String {
 fn of_table(table: &Table, text: &str, values: &mut Replaced, axes: &mut Vec<String>) {
     for entry in &table.entries {
         of_node(&entry.key, &entry.node, text, values, axes);
-    }
-}
-
-/// Any header can have a token. Only its length matters to a run, so that stays.
-fn of_headers(table: &Table, text: &str, values: &mut Replaced) {
-    let producers = table.get("producer").and_then(|entry| entry.node.table());
-    let producers = producers.into_iter().flat_map(|all| &all.entries);
-    let headers = producers.filter_map(|producer| producer.node.table()?.get("headers")?.node.table());
-    for Entry { node, .. } in headers.flat_map(|headers| &headers.entries) {
-        if let Kind::Text { value, .. } = &node.kind
-            && !value.contains("${")
-        {
-            let lines = text[node.span.start..node.span.end].matches('\n').count();
-            values.insert(node.span, Some(quoted(&"*".repeat(value.len()), lines)));
-        }
     }
 }
 
@@ -250,10 +234,6 @@ mod tests {
             ("properties = \"shop.key=p\\nacks=1\"", "properties = \"shop.key=(hidden)\\nacks=1\""),
             ("properties = 'sasl.kerberos.kinit.cmd=k p'", "properties = 'sasl.kerberos.kinit.cmd=(hidden)'"),
             ("config.'sasl.kerberos.kinit.cmd' = 'k p'", "config.'sasl.kerberos.kinit.cmd' = \"(hidden)\""),
-            (
-                "[producer.headers]\nrate = '5/s'\nheaders = { Authorization = 'Bearer p', version = 2 }",
-                "[producer.headers]\nrate = '5/s'\nheaders = { Authorization = \"********\", version = 2 }",
-            ),
             ("# the password is p\nacks=all", "# (hidden)\nacks=all"),
             // Not everything that is called so is one.
             (

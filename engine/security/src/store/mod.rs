@@ -73,6 +73,10 @@ impl Source {
             return Err(format!("`{name}` must name a file, and not hold its content"));
         }
         let mut source = Source { origin: format!("`{name}` ({})", path.display()), bytes: Vec::new() };
+        // A pipe could block for ever, and a token's file is read again for each login.
+        if path.exists() && !path.is_file() {
+            return Err(source.problem(format_args!("it is not a regular file")));
+        }
         let read =
             File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut source.bytes));
         match read {

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use crate::config::text;
+use crate::config::{properties, text};
 
 /// The time that another process has to open a pipe for writing.
 pub const PIPE_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -79,13 +79,20 @@ impl FileLimit {
         text::unicode(&self.read(path)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
     }
 
-    /// Reads the settings of a properties file, in their order.
+    /// Reads the settings of a client's properties file, in their order.
     ///
     /// # Errors
     /// As [`FileLimit::read`], and if a line cannot be read.
     pub fn read_settings(self, path: &Path) -> io::Result<Vec<(String, String)>> {
         let text = text::Text::decode(&self.read(path)?).map_err(io::Error::other)?;
-        crate::config::properties::settings(&text.content).map_err(io::Error::other)
+        let is_unreadable = |(name, value): &(String, String)| text::is_undecoded(value) && is_used(name);
+        match properties::lines(&text.content)
+            .iter()
+            .find(|line| line.setting.as_ref().is_ok_and(is_unreadable))
+        {
+            Some(line) => Err(io::Error::other(format!("line {}: {}", line.number, text::UNDECODED))),
+            None => properties::settings(&text.content).map_err(io::Error::other),
+        }
     }
 
     /// Reads a stream to its end, but at most one byte past the limit.
@@ -97,6 +104,11 @@ impl FileLimit {
         stream.take(self.bytes.saturating_add(1)).read_to_end(&mut bytes)?;
         if bytes.len() as u64 > self.bytes { Err(self.exceeded()) } else { Ok(bytes) }
     }
+}
+
+/// Whether a client takes a setting from its file. The file may be that of an application, with settings of its own.
+fn is_used(name: &str) -> bool {
+    tribunal_security::is_setting(name) || name == "client.id" || name.starts_with("config.providers")
 }
 
 /// Opening a pipe blocks until it has a writer, so another thread does it.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
 
-use fancy_regex::Regex;
+use tribunal_pattern::Pattern;
 
 use super::FileLimit;
 use crate::config::placeholders::{self, Unprovided};
@@ -99,8 +99,7 @@ impl Provider {
     #[expect(clippy::disallowed_methods, reason = "a scenario has no config providers")]
     fn variable(&self, prefix: &str, name: &str) -> Result<String, String> {
         if let Some(pattern) = &self.allowed_names {
-            let allows =
-                Regex::new(&format!("^(?:{})$", pattern.trim())).and_then(|pattern| pattern.is_match(name));
+            let allows = pattern.trim().parse::<Pattern>().map(|pattern| pattern.matches(name));
             if !allows.map_err(|error| format!("`{prefix}.{ALLOWED_NAMES}` is not valid: {error}"))? {
                 return Err(format!(
                     "`{prefix}.{ALLOWED_NAMES}` does not allow the environment variable {name}"

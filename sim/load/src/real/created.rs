@@ -121,11 +121,7 @@ impl Created {
 
     /// The list that an earlier run has left in a directory, if it is of this cluster. `source` says where the id is from.
     pub(super) fn of_earlier_run(folder: &Path, cluster_id: &str, source: &str) -> Result<Created, String> {
-        let folder = if folder.ends_with(FILE) {
-            folder.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."))
-        } else {
-            folder
-        };
+        let folder = folder_of(folder);
         let (created, file) = (Created::open(folder)?, folder.join(FILE));
         let (list, file) = (created.left(), file.display());
         let is_own =

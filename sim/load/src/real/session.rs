@@ -17,10 +17,10 @@ use tribunal_scenario::{Diagnostic, Plan, Scenario};
 use tribunal_sim::campaign::search::{Bound, HOLD, Search};
 use tribunal_sim::campaign::{Campaign, CampaignOptions, Ended, Gathered, SeedResult};
 
-use super::{Prepared, quota};
 use super::created::{Created, Leftovers, Real};
 use super::hooks::Runner;
 use super::machine::Machine;
+use super::{Prepared, quota};
 use crate::beside::{Fired, Observed, RealRun, Sample};
 use crate::board::{Budget, Interrupts};
 use crate::nanos;

@@ -143,6 +143,17 @@ fn a_pipe_without_a_writer_is_refused() {
 }
 
 #[test]
+fn a_byte_that_is_not_utf_8_is_refused_in_a_password_but_not_in_a_setting_that_is_ignored() {
+    let folder = folder("latin-1");
+    let file =
+        b"# f\xfcr\nshop.greeting=Gr\xfc\xdfe\nsecurity.protocol=SASL_PLAINTEXT\nsasl.password=hunt\xfcr\n";
+    fs::write(folder.join("client.properties"), file).expect("written");
+    let said = refusal(&folder, "exec \"$0\" bench --bootstrap 127.0.0.1:1 --yes --client client.properties");
+    assert!(said.contains("client.properties: line 4: the value has a byte that is not UTF-8"), "{said}");
+    assert!(said.contains("`\\u00fc`") && !said.contains("hunt"), "{said}");
+}
+
+#[test]
 fn a_file_at_its_limit_is_read() {
     let folder = folder("at-the-limit");
     write(&folder, "full.toml", &format!("{SCENARIO}{}", "#".repeat((256 << 10) - SCENARIO.len())));

@@ -63,10 +63,10 @@ fn serve_names_only_the_number_of_a_line_that_is_not_a_setting() {
 }
 
 #[test]
-fn a_report_has_no_header_and_no_foreign_setting_of_its_scenario() {
+fn a_report_has_no_foreign_setting_of_its_scenario() {
     let folder = folder("secrets-scenario");
     let scenario = "format = 1\nname = 'A'\nrun.duration = '1s'\ntopic.t = { partitions = 1, replication = 3 }\n[producer.p]\ntopic = 't'\n\
-        rate = '10/s'\nheaders.Authorization = 'Bearer hunter'\nproperties = \"acks=all\\nstripe.key=hunter\"\n\
+        rate = '10/s'\nproperties = \"acks=all\\nstripe.key=hunter\"\n\
         config.'sasl.kerberos.kinit.cmd' = 'kinit hunter'\n";
     fs::write(folder.join("a.toml"), scenario).expect("written");
     let output = tribunal(&folder, "run a.toml --seed 1 --no-advice --out out");

@@ -331,6 +331,7 @@ fn amount(list: &Leftovers) -> String {
 
 fn clean(arguments: &Arguments, folder: &Path, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let access = input::access(arguments, &[], &mut Vec::new())?;
+    let _claim = files::lock(real::folder_of(folder))?;
     if let Some(file) = &arguments.hooks {
         let ended = HookFile::read(file).and_then(|hooks| real::end_faults(folder, &hooks));
         ended.map_err(io::Error::other)?.iter().for_each(|sentence| _ = writeln!(streams.err, "{sentence}"));
@@ -346,7 +347,6 @@ fn clean(arguments: &Arguments, folder: &Path, streams: &mut Streams<'_>) -> io:
             ..Default::default()
         });
     };
-    let _claim = files::lock(real::folder_of(folder))?;
     let result = real::clean(folder, &cluster, waiting);
     shown.finish();
     let [before, left] = result.map_err(io::Error::other)?;
