@@ -15,7 +15,7 @@ use tribunal::client::{Kafka, NewTopic, ProducerRecord, TopicPartition, block_on
 use crate::serve::{Served, free_port};
 
 const TRIBUNAL: &str = env!("CARGO_BIN_EXE_tribunal");
-const PATIENCE: Duration = Duration::from_secs(120);
+const PATIENCE: Duration = Duration::from_secs(300);
 
 /// It exits with 1, in a simulation and on a cluster.
 const FAILS: &str = r#"

@@ -152,11 +152,12 @@ fn every_command_keeps_its_exit_code_with_closed_or_full_streams() {
             for row in &waiting {
                 scope.spawn(|| check(*broken, folder, row));
             }
-            scope.spawn(|| {
-                assert_eq!(tribunal(folder, "run fails.toml --out report").status.code(), Some(1));
-                done(folder, "run fails.toml --shard 1/1 --out shards");
-                computing.iter().for_each(|row| check(*broken, folder, row));
-            });
+        }
+        // These take turns, because a trial waits longer for an application that was slow to start.
+        for (broken, folder) in &folders {
+            assert_eq!(tribunal(folder, "run fails.toml --out report").status.code(), Some(1));
+            done(folder, "run fails.toml --shard 1/1 --out shards");
+            computing.iter().for_each(|row| check(*broken, folder, row));
         }
     });
 }
