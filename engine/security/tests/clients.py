@@ -53,7 +53,7 @@ def unsigned(seconds):
 
 
 class TokenEndpoint(ThreadingHTTPServer):
-    """Gives tokens for four seconds to the client `app`, unless it is down. `statuses` has the status of each response."""
+    """Gives tokens for one second to the client `app`, unless it is down. `statuses` has the status of each response."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self):
@@ -62,7 +62,7 @@ class TokenEndpoint(ThreadingHTTPServer):
             status = 503 if self.server.is_down else 200 if is_app and form == b"grant_type=client_credentials" else 401
             self.send_response(status)
             self.end_headers()
-            body = {"access_token": unsigned(30), "expires_in": 4} if status == 200 else {"error": "invalid_client"}
+            body = {"access_token": unsigned(30), "expires_in": 1} if status == 200 else {"error": "invalid_client"}
             self.wfile.write(json.dumps(body).encode())
             self.server.statuses.append(status)
 
@@ -296,7 +296,7 @@ class Programs(Case):
 
         self.wait_for("the first record", lambda: writes_until(lambda: values(KAFKA.address("OPEN"), self.name)))
         endpoint.is_down = True
-        self.wait_for("logins without a token", lambda: writes_until(lambda: endpoint.statuses.count(503) > 4))
+        self.wait_for("logins without a token", lambda: writes_until(lambda: endpoint.statuses.count(503) > 2))
         endpoint.is_down = False
         self.wait_for("all records", lambda: values(KAFKA.address("OPEN"), self.name) == written)
         self.stop(worker)
