@@ -154,7 +154,9 @@ impl<C: Clock, D: Database> Capture<C, D> {
                 "{gap}. To continue with a new snapshot, set snapshot.mode=when_needed"
             )));
         }
-        tracing::warn!("{gap}. Taking a new snapshot; rows that were deleted meanwhile stay in their topics");
+        tracing::warn!(
+            "{gap}. Taking a new snapshot; rows that were deleted meanwhile can stay in their topics"
+        );
         (self.emitted, self.last, self.stored) = (None, None, None);
         Ok(())
     }
