@@ -66,7 +66,8 @@ impl Files {
                 texts.retain(|_, text| {
                     text.len() * declarations.0 <= MAX_SEARCH && deserialize(text).is_none()
                 });
-                compile(Resolver { texts, descriptors }).err().unwrap_or(why)
+                let again = (!texts.is_empty()).then(|| compile(Resolver { texts, descriptors }));
+                again.and_then(Result::err).unwrap_or(why)
             },
         )?;
         if let Some(entry) = pool.all_messages().find(|one| one.is_map_entry() && !is_pair(one)) {
