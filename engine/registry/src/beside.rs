@@ -86,7 +86,7 @@ impl Neighbours<'_> {
                     }
                 }
                 Err(why) => {
-                    _ = self.unread.get_or_insert_with(|| format!("{} was left out: {why}", file.display()))
+                    _ = self.unread.get_or_insert_with(|| format!("{} was left out: {why}", file.display()));
                 }
             }
         }

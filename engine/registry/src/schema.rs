@@ -25,7 +25,7 @@ pub(crate) enum Format {
 
 #[derive(Debug)]
 pub(crate) enum Parsed {
-    Avro(Avro),
+    Avro(Box<Avro>),
     Protobuf(FileDescriptor),
     Json(Json),
     /// A descriptor that protox cannot compile, such as one of an edition. Clients can share it, but nothing is decoded.
@@ -39,7 +39,9 @@ impl Parsed {
         imports: BTreeMap<String, String>,
     ) -> Result<Parsed, String> {
         match format {
-            Format::Avro => Avro::parse(text, imports.values(), &mut |_| Ok(None)).map(Parsed::Avro),
+            Format::Avro => {
+                Avro::parse(text, imports.values(), &mut |_| Ok(None)).map(Box::new).map(Parsed::Avro)
+            }
             Format::Json => Json::parse(text, imports).map(Parsed::Json),
             // Confluent's name for a file that has none.
             Format::Protobuf => match protobuf::Files::load("default", text, imports)?.compile() {
@@ -65,9 +67,8 @@ impl Parsed {
     /// The same for schemas that mean the same.
     pub(crate) fn canonical(&self) -> String {
         match self {
-            Parsed::Avro(Avro { normal: json, .. }) | Parsed::Json(Json { schema: json, .. }) => {
-                json.to_string()
-            }
+            Parsed::Avro(avro) => avro.normal.to_string(),
+            Parsed::Json(Json { schema: json, .. }) => json.to_string(),
             Parsed::Protobuf(file) => protobuf::print(file),
             Parsed::Opaque(text) => text.clone(),
         }
@@ -121,7 +122,7 @@ impl Schema {
             if neighbours.is_used {
                 text = avro.normal.to_string();
             }
-            Parsed::Avro(avro)
+            Parsed::Avro(Box::new(avro))
         } else {
             Parsed::new(format, &text, BTreeMap::new())?
         };

@@ -138,10 +138,10 @@ impl Store {
         match line {
             Line::Version(version) => self.versions.push(Arc::new(version)),
             Line::Level { config: Setting { subject, compatibility: Some(level) } } => {
-                _ = self.levels.insert(subject, level)
+                _ = self.levels.insert(subject, level);
             }
             Line::Level { config: Setting { subject, compatibility: None } } => {
-                _ = self.levels.remove(&subject)
+                _ = self.levels.remove(&subject);
             }
         }
     }

@@ -95,7 +95,7 @@ impl ServerProperties {
             let origin = Origin::File { name: name.to_owned(), line: line.number };
             match line.setting {
                 Ok((key, value)) if is_undecoded(&value) && is_of_a_broker(&key) => {
-                    problems.push(Problem::new(&origin, UNDECODED))
+                    problems.push(Problem::new(&origin, UNDECODED));
                 }
                 Ok((key, value)) if line.is_setting => drop(self.0.insert(key, Given { value, origin })),
                 Ok(_) => ignored.push(origin),

@@ -1,6 +1,6 @@
 //! Files of settings.
 
-use tribunal_engine::config::text::Text;
+use tribunal_engine::config::text::{self, Text};
 use tribunal_engine::config::{Properties, properties, secrets};
 
 use crate::{Error, Value};
@@ -29,7 +29,7 @@ pub fn parse(file: &Text) -> Result<Properties, Error> {
         };
         match line.setting {
             Ok((_, value)) if text::is_undecoded(&value) => {
-                problems.push(format!("line {}: {}", line.number, text::UNDECODED))
+                problems.push(format!("line {}: {}", line.number, text::UNDECODED));
             }
             Ok((name, value)) if !secrets::is_secret(&name) && swallows_secret(&value) => {
                 problems.push(format!(

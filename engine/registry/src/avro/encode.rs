@@ -204,7 +204,7 @@ impl<'a> Writer<'a> {
                 }
                 Err(mismatch) if mismatch.is_undecided => return Err(mismatch),
                 Err(mismatch) => {
-                    error = error.or(Some(mismatch).filter(|mismatch| !mismatch.path.is_empty()))
+                    error = error.or(Some(mismatch).filter(|mismatch| !mismatch.path.is_empty()));
                 }
             }
             self.bytes.truncate(start);

@@ -75,7 +75,7 @@ impl Avro {
     }
 }
 
-fn invalid(why: impl ToString) -> String {
+fn invalid(why: impl std::fmt::Display) -> String {
     format!("not an Avro schema: {:.1200}", why.to_string())
 }
 

@@ -130,7 +130,9 @@ fn the_entry_of_a_map_has_an_index_if_the_registered_form_has_it_as_a_message() 
 fn avro_json_that_fits_both_encodings_needs_a_choice() {
     let decimal = json!({"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2});
     let either = json!(["string", {"type": "map", "values": "string"}]);
-    let cases: [(Value, Value, [Option<&[u8]>; 2]); _] = [
+    /// The bytes of the plain reading and of Avro's, if that reading fits.
+    type Readings<'a> = [Option<&'a [u8]>; 2];
+    let cases: [(Value, Value, Readings<'_>); _] = [
         (decimal.clone(), json!("12"), [Some(b"\x04\x04\xb0"), Some(b"\x0412")]),
         (decimal.clone(), json!("\u{4}\u{d2}"), [None, Some(b"\x04\x04\xd2")]),
         (decimal.clone(), json!(12.34), [Some(b"\x04\x04\xd2"), None]),

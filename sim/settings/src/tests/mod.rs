@@ -186,7 +186,7 @@ fn latin_1_is_refused_in_yaml_and_in_a_property_that_is_used() {
     let text =
         decode("p", b"# f\xfcr\r\ngreeting=Gr\xfc\xdfe\r\nmax.poll.records=5\r\nclient.rack=z\xfcrich\r\n")
             .expect("a text");
-    let reading = crate::read(Source { file: "p", text: &text, choice: "" }, Consumer);
+    let reading = read(Source { file: "p", text: &text, choice: "" }, Consumer);
     assert_eq!((reading.value("max.poll.records"), reading.value("client.rack")), (Some("5"), None));
     let [remark] = &reading.remarks[..] else { panic!("{:?}", reading.remarks) };
     assert_eq!((remark.kind, remark.line), (RemarkKind::Invalid, 4));
