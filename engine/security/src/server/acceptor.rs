@@ -3,7 +3,6 @@
 use std::io;
 use std::sync::Arc;
 
-use rustls::server::WebPkiClientVerifier;
 use rustls::sign::SingleCertAndKey;
 use rustls::{ServerConfig, SupportedCipherSuite};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -14,6 +13,7 @@ use super::principal::Rules;
 use crate::client;
 use crate::store::Identity;
 use crate::tls::provider;
+use crate::verifier::ClientVerifier;
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 
@@ -58,9 +58,9 @@ impl Acceptor {
                 let trust = client::truststore(&given)?.ok_or(
                     "`ssl.client.auth` needs the CA of the clients' certificates; set `ssl.truststore.location`",
                 )?;
-                let verifier = WebPkiClientVerifier::builder_with_provider(trust.roots.into(), provider());
-                let verifier = if wanted == "required" { verifier } else { verifier.allow_unauthenticated() };
-                builder.with_client_cert_verifier(verifier.build().map_err(|error| error.to_string())?)
+                let verifier =
+                    ClientVerifier::new(trust, wanted == "required").map_err(|error| error.to_string())?;
+                builder.with_client_cert_verifier(Arc::new(verifier))
             }
             _ => return Err(format!("`{CLIENT_AUTH}` must be one of none, requested, required")),
         };

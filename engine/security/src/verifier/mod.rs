@@ -4,6 +4,7 @@
 //! itself in the truststore, one of version 1, and a host name in the common name of a certificate without DNS names. Unlike
 //! webpki, and like them, it lets only a CA issue certificates.
 
+mod clients;
 mod restated;
 #[cfg(test)]
 mod tests;
@@ -22,13 +23,14 @@ use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, RootCer
 use x509_parser::prelude::{X509Certificate, X509Version};
 use x509_parser::public_key::PublicKey;
 
+pub(crate) use self::clients::ClientVerifier;
 use self::restated::Restated;
 
-/// The certificates that a client trusts.
+/// The certificates that a client or a listener trusts.
 #[derive(Debug)]
 pub struct Trust {
     pub(crate) roots: RootCertStore,
-    /// Those of the roots that may issue a server's certificate.
+    /// Those of the roots that may issue certificates.
     issuers: RootCertStore,
     certificates: Vec<CertificateDer<'static>>,
 }
