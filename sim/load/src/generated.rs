@@ -260,6 +260,13 @@ impl Driver {
         }) {
             return Err(format!("{}: its `driverClass` is not one for Kafka", keys.file));
         }
+        // Redpanda's fork has this key. Without its transactions, the load would be another one.
+        if let Some(node) = keys.root.get("requestsPerTransaction") {
+            return Err(format!(
+                "{}:{}: `bench` does not run transactions. Remove `requestsPerTransaction` to measure the load without them",
+                keys.file, node.line
+            ));
+        }
         let mut security = BTreeMap::new();
         let mut of_client = |key| -> Result<_, String> {
             let mut all = keys.settings("commonConfig")?;

@@ -96,6 +96,10 @@ fn unknown_keys_get_warnings_and_swapped_files_are_refused() {
             "2: the unknown key `region` is ignored."
         ]
     );
+    let transactional = file(&format!("{driver}requestsPerTransaction: 10\n"));
+    assert!(
+        Driver::read(transactional.path()).err().unwrap().contains(":3: `bench` does not run transactions")
+    );
     assert!(Driver::read(workload.path()).err().unwrap().contains("is no driver file"));
     assert!(self::generated(driver).err().unwrap().contains("is a driver file"));
 }
