@@ -13,6 +13,7 @@ mod beside;
 mod compatibility;
 mod identity;
 mod json;
+mod literals;
 mod protobuf;
 mod schema;
 mod store;

@@ -8,6 +8,7 @@ use prost_reflect::prost::encoding::{decode_varint, encode_varint};
 use serde_json::Value;
 use uuid::Uuid;
 
+use crate::literals::Literals;
 use crate::schema::{Parsed, Schema};
 use crate::store::{Reference, Refusal, Source, Store, Version};
 use crate::walk::Mismatch;
@@ -57,7 +58,7 @@ impl Encoder {
         let value: Value =
             serde_json::from_slice(json).map_err(|error| Mismatch::new(format!("not JSON: {error}")))?;
         let payload = match (&*self.schema.parsed, &self.schema.message) {
-            (Parsed::Avro(avro), _) => avro.encode(&value, self.encoding)?,
+            (Parsed::Avro(avro), _) => avro.encode(&value, &Literals::of(json), self.encoding)?,
             (Parsed::Json(schema), _) => schema.check(&value).map(|()| json.trim_ascii().to_vec())?,
             (_, Some(message)) => protobuf::encode(message, value)?,
             (_, None) => return Err(Mismatch::new("the schema has no message")),

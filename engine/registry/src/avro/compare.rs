@@ -132,7 +132,16 @@ impl<'a> Comparison<'a> {
                 (Some(_), Some(_)) => {
                     Err(Mismatch::new("its name and its aliases match more than one field"))
                 }
-                (None, _) if more.default.is_some() => Ok(()),
+                // Avro for Java calls such a field compatible, and then fails to read the record.
+                (None, _) if let Some(default) = &more.default => self
+                    .reader
+                    .check_default(&field.schema, default, self.budget)
+                    .map_err(|mismatch| match mismatch.is_undecided {
+                        true => mismatch,
+                        false => {
+                            Mismatch::new("the writer lacks it, and the reader's default is not of its type")
+                        }
+                    }),
                 (None, _) => Err(Mismatch::new("the writer lacks it, and the reader has no default for it")),
             }
             .map_err(|mismatch| mismatch.within(&field.name))?;

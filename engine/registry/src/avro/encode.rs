@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 use uuid::Uuid;
 
 use super::{Avro, Types, base, fixed_size, split, time_unit, twos_complement};
+use crate::literals::Literals;
 use crate::walk::{Budget, Mismatch};
 use crate::wire::put_long;
 
@@ -41,10 +42,16 @@ enum Reading {
 
 impl Avro {
     /// Without an `encoding`, a value is refused if it fits both with different results.
-    pub(crate) fn encode(&self, value: &Value, encoding: Option<JsonEncoding>) -> Result<Vec<u8>, Mismatch> {
+    pub(crate) fn encode(
+        &self,
+        value: &Value,
+        literals: &Literals<'_>,
+        encoding: Option<JsonEncoding>,
+    ) -> Result<Vec<u8>, Mismatch> {
         let types = &self.types()?;
         let write = |reading| {
-            let mut writer = Writer { types, bytes: Vec::new(), budget: Budget::default(), reading };
+            let mut writer =
+                Writer { types, literals, bytes: Vec::new(), budget: Budget::default(), reading };
             match writer.value(&self.schema, value, 0) {
                 Ok(()) => Ok(writer.bytes),
                 Err(mismatch) => Err((writer.bytes.len(), mismatch)),
@@ -65,6 +72,28 @@ impl Avro {
             },
         };
         written.map_err(|(_, mismatch)| mismatch)
+    }
+}
+
+impl<'a> Types<'a> {
+    /// Fails unless the default of a field is a value of its type.
+    pub(super) fn check_default(
+        &'a self,
+        schema: &'a Schema,
+        default: &Value,
+        budget: &mut Budget,
+    ) -> Result<(), Mismatch> {
+        let literals = &Literals::default();
+        let mut writer = Writer {
+            types: self,
+            literals,
+            bytes: Vec::new(),
+            budget: std::mem::take(budget),
+            reading: Reading::Default,
+        };
+        let checked = writer.value(schema, default, 0);
+        *budget = writer.budget;
+        checked
     }
 }
 
@@ -97,6 +126,7 @@ fn first_difference(plain: &Value, avro: &Value) -> Mismatch {
 
 struct Writer<'a> {
     types: &'a Types<'a>,
+    literals: &'a Literals<'a>,
     bytes: Vec<u8>,
     budget: Budget,
     reading: Reading,
@@ -302,7 +332,7 @@ impl<'a> Writer<'a> {
         match (schema, value) {
             (Schema::Decimal(decimal), Value::String(text)) => unscaled(decimal, text, fixed_size(schema)),
             (Schema::Decimal(decimal), _) => {
-                unscaled(decimal, &value.as_number()?.to_string(), fixed_size(schema))
+                unscaled(decimal, &self.literals.text(value.as_number()?)?, fixed_size(schema))
             }
             (Schema::Uuid(_), _) => Some(Uuid::try_parse(value.as_str()?).ok()?.as_bytes().into()),
             _ => value.as_str().map(Vec::from),
@@ -335,13 +365,21 @@ impl<'a> Writer<'a> {
     }
 }
 
-/// RFC 3339 text in the unit of a logical type.
+/// RFC 3339 text in the unit of a logical type. A type without a zone takes no offset, and a date takes no time of day.
 fn time(schema: &Schema, text: &str) -> Option<i64> {
     let unit = time_unit(schema)?;
     let is_time_of_day = matches!(schema, Schema::TimeMillis | Schema::TimeMicros);
     let text = if is_time_of_day { &format!("1970-01-01T{text}") } else { text };
     let Timestamp { seconds, nanos } = text.parse().ok()?;
-    (i128::from(seconds) * 1_000_000_000 + i128::from(nanos)).div_euclid(unit).try_into().ok()
+    let nanos = i128::from(seconds) * 1_000_000_000 + i128::from(nanos);
+    let is_instant =
+        matches!(schema, Schema::TimestampMillis | Schema::TimestampMicros | Schema::TimestampNanos);
+    let has_offset =
+        text.split_once(':').is_some_and(|(_, rest)| rest.contains(['+', '-']) && !rest.ends_with("00:00"));
+    if has_offset && !is_instant || matches!(schema, Schema::Date) && nanos % unit != 0 {
+        return None;
+    }
+    nanos.div_euclid(unit).try_into().ok()
 }
 
 fn digits(number: i128) -> usize {

@@ -101,10 +101,17 @@ fn basic(reader: &Value, writer: &Value, depth: usize, budget: &mut Budget) -> R
         return Err(Mismatch::new("the reader's `enum` lacks a value that the writer allows"));
     }
     for bound in BOUNDS.split(' ').filter(|bound| reader.get(bound).is_some_and(|it| *it != writer[bound])) {
-        let limits = reader[bound].as_f64().zip(writer[bound].as_f64());
-        if !limits
-            .is_some_and(|(read, written)| read == written || (read < written) == bound.starts_with("min"))
-        {
+        // A double cannot tell large integers apart.
+        let integers =
+            [reader, writer].map(|schema| schema[bound].as_number().and_then(serde_json::Number::as_i128));
+        let order = match integers {
+            [Some(read), Some(written)] => Some(read.cmp(&written)),
+            _ => reader[bound]
+                .as_f64()
+                .zip(writer[bound].as_f64())
+                .and_then(|(read, written)| read.partial_cmp(&written)),
+        };
+        if !order.is_some_and(|order| order.is_eq() || order.is_lt() == bound.starts_with("min")) {
             return Err(Mismatch::new(format!("the reader's `{bound}` is stricter than the writer's")));
         }
     }

@@ -42,13 +42,24 @@ fn prepare(
     for (name, value) in &mut *fields {
         let field = message.get_field_by_json_name(name).or_else(|| message.get_field_by_name(name));
         let field = field.ok_or_else(|| Mismatch::unknown(name))?;
-        let (kind, items) = match (field.kind(), value) {
+        let (kind, items): (Kind, Vec<&mut Value>) = match (field.kind(), value) {
             (Kind::Message(entry), Value::Object(map)) if field.is_map() => {
                 (entry.map_entry_value_field().kind(), map.values_mut().collect())
             }
             (kind, Value::Array(items)) => (kind, items.iter_mut().collect()),
             (kind, one) => (kind, vec![one]),
         };
+        // A double has rounded such a number.
+        let is_rounded = |item: &&mut Value| {
+            item.is_f64() && item.as_f64().is_some_and(|number| number.abs() >= 2_f64.powi(53))
+        };
+        if matches!(kind, Kind::Int64 | Kind::Uint64 | Kind::Sint64 | Kind::Fixed64 | Kind::Sfixed64)
+            && items.iter().any(is_rounded)
+        {
+            return Err(
+                Mismatch::new("write an integer of this size without a fraction or an exponent").within(name)
+            );
+        }
         let Kind::Message(inner) = kind else { continue };
         for item in items {
             prepare(&inner, item, depth + 1, budget).map_err(|error| error.within(name))?;

@@ -160,3 +160,20 @@ fn a_version_that_cannot_be_checked_is_refused_with_the_way_to_go_on() {
         assert_eq!(register(&registry, "a", format, new)["version"], 2);
     }
 }
+
+#[test]
+fn a_new_field_needs_a_default_of_its_type() {
+    for (default, expected) in [(json!(""), true), (json!(null), false), (json!(1), false)] {
+        let fields =
+            json!([{"name": "id", "type": "int"}, {"name": "note", "type": "string", "default": default}]);
+        let next = json!({"type": "record", "name": "Order", "fields": fields}).to_string();
+        assert_eq!(reads("AVRO", &next, &record("int")), Ok(expected), "{default}");
+    }
+}
+
+#[test]
+fn large_bounds_are_compared_exactly() {
+    let [low, high] =
+        [i64::MAX - 1, i64::MAX].map(|maximum| json!({"type": "integer", "maximum": maximum}).to_string());
+    assert_eq!([reads("JSON", &low, &high), reads("JSON", &high, &low)], [Ok(false), Ok(true)]);
+}

@@ -191,3 +191,42 @@ fn a_protobuf_timestamp_may_be_in_milliseconds() {
     let extreme = [&[0, 0, 0, 0, 1, 0, 10, 16, 8][..], &[255; 8], &[127, 16, 255, 255, 255, 255, 7]].concat();
     assert!(registry.decode(&extreme, None).is_some());
 }
+
+/// The payload of a record whose only field has this type and this JSON.
+fn only_field(type_: &Value, json: &str) -> Result<Vec<u8>, String> {
+    let schema = json!({"type": "record", "name": "R", "fields": [{"name": "f", "type": type_}]});
+    let (_, encoder) = registered(&[("a.avsc", &schema.to_string())]);
+    let encoder = encoder.with_encoding(Some(JsonEncoding::NAMED[0].1));
+    encoder.encode(format!(r#"{{"f": {json}}}"#).as_bytes()).map(|bytes| bytes[5..].to_vec())
+}
+
+#[test]
+fn a_decimal_keeps_the_digits_that_a_double_lacks() {
+    let decimal = json!({"type": "bytes", "logicalType": "decimal", "precision": 38, "scale": 18});
+    for digits in [
+        "99999999999999.99",
+        "1.123456789012345678",
+        "-1.000000000000000001",
+        "19999999999999999999",
+        "15e-1",
+    ] {
+        let quoted = only_field(&decimal, &format!("\"{digits}\"")).unwrap();
+        assert_eq!(only_field(&decimal, digits), Ok(quoted), "{digits}");
+    }
+    let list = json!({"type": "array", "items": decimal});
+    assert_eq!(only_field(&list, "[1.5, 1.50]"), only_field(&list, r#"["1.5", "1.5"]"#));
+    assert!(only_field(&list, "[1.000000000000000001, 1.000000000000000002]").is_err());
+}
+
+#[test]
+fn a_time_is_not_moved_or_cut_to_fit_its_type() {
+    let date = json!({"type": "int", "logicalType": "date"});
+    let [instant, local] = ["timestamp-millis", "local-timestamp-millis"]
+        .map(|name| json!({"type": "long", "logicalType": name}));
+    assert_eq!(only_field(&date, r#""1970-01-02""#), Ok(vec![2]));
+    assert_eq!(only_field(&instant, r#""1970-01-01T02:00:00.001+02:00""#), Ok(vec![2]));
+    assert_eq!(only_field(&json!(["null", date, instant]), r#""1970-01-01T00:00:00.001Z""#), Ok(vec![4, 2]));
+    for type_ in [&date, &local] {
+        assert!(only_field(type_, r#""1970-01-02T02:00:00+02:00""#).is_err(), "{type_}");
+    }
+}
