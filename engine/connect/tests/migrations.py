@@ -298,6 +298,47 @@ class Tables(Case):
         self.assertEqual((self.operations("t"), self.operations("u")), ("rr", "r"))
 
     @slow
+    def test_a_label_that_is_added_used_and_renamed_between_two_listings(self):
+        self.database.sql("create type state as enum ('a'); create table t (id int primary key, s state); insert into t values (1, 'a')")
+        self.capture()
+        for statement in ["alter type state add value 'shiped'", "update t set s = 'shiped'", "alter type state rename value 'shiped' to 'shipped'"]:
+            self.database.sql(statement)
+        self.stream()
+        self.await_copy("t")
+        for statement in ["alter type state add value 'lsot'", "update t set s = 'lsot'"]:
+            self.database.sql(statement)
+        self.await_copy("t")
+        self.database.sql("alter type state rename value 'lsot' to 'lost'")
+        self.await_copy("t")
+
+    @slow
+    def test_an_unlogged_table_stops_the_connector(self):
+        self.database.sql(tables("t"))
+        worker = self.stream()
+        self.await_copy("t")
+        self.database.sql("alter table t set unlogged; delete from t where id > 5")
+        step = 'ALTER TABLE "public"."t" SET LOGGED'
+        self.exits(worker, "public.t is unlogged", step)
+        self.database.sql(step)
+        self.stream()
+        self.await_copy("t")
+
+    @slow
+    def test_an_unlogged_partition_loses_no_row(self):
+        self.database.sql(
+            "create table t (id int primary key) partition by range (id); create table low partition of t for values from (0) to (10);"
+            "create table high partition of t for values from (10) to (20); insert into t values (1), (11)"
+        )
+        worker = self.stream(publish_via_partition_root=True)
+        self.await_copy("t")
+        self.database.sql("alter table low set unlogged")
+        self.exits(worker, "public.low is unlogged")
+        self.assertEqual(self.operations("t"), "rr")
+        self.database.sql("insert into t values (2); alter table low set logged")
+        self.stream(publish_via_partition_root=True)
+        self.await_copy("t")
+
+    @slow
     def test_a_swap_is_undone_after_a_kill(self):
         self.database.sql(tables("t"))
         self.capture(table_include_list="public.t")
@@ -364,7 +405,7 @@ class Tables(Case):
         self.database.sql(tables("excluded", "dropped", "unlogged", "mark"))
         self.capture()
         self.database.sql("drop table dropped; alter table unlogged set unlogged; delete from excluded where id > 1")
-        worker = self.stream(table_exclude_list="public.excluded,public.dropped")
+        worker = self.stream(table_exclude_list="public.excluded,public.dropped,public.unlogged")
         self.await_listing("mark")
         self.stop(worker)
         self.assertEqual({self.operations(table) for table in ["excluded", "dropped", "unlogged"]}, {"r" * 100})

@@ -145,6 +145,7 @@ impl Changes {
             Listing::read(catalog, config).await?.check(config, capture)?;
         }
         let earlier = inventory.keys.columns(&heading.schema, &heading.name);
+        inventory.contents.add_new_labels(catalog).await?;
         let mut now = Described::read(catalog, config, heading, &self.type_names, &earlier).await?;
         inventory.write(id, (&heading.schema, &heading.name), now.definition.is_rewritten);
         if inventory.keys.settle(Rc::make_mut(&mut now.rows.table), config, capture)? {
@@ -157,6 +158,9 @@ impl Changes {
         };
         if leaf != id || !now.definition.is_partitioned {
             inventory.contents.write(config, (id, leaf), &now);
+        }
+        if now.rows.has_new_label(row) {
+            inventory.contents.relabel(&heading.schema, &heading.name);
         }
         *described = Some(now);
         Ok(())

@@ -120,6 +120,7 @@ impl<'d> Columns<'d> {
 }
 
 const ALTERED: &str = "has a column that was dropped, renamed or given another type";
+const RELABELED: &str = "has an enum with a renamed label";
 const GONE: &str = "was dropped, renamed or replaced, or has lost a partition";
 
 #[derive(Default)]
@@ -242,6 +243,20 @@ impl Contents {
         self.mark(checksum(schema, name), "was truncated");
     }
 
+    /// The stream has a row of this table with a label that its enum no longer has.
+    pub(super) fn relabel(&mut self, schema: &str, name: &str) {
+        self.mark(checksum(schema, name), RELABELED);
+    }
+
+    /// As [`Labels::add_new`].
+    pub(super) async fn add_new_labels<P: Platform>(
+        &mut self,
+        connection: &mut Connection<P>,
+    ) -> Result<(), Error> {
+        self.stored.take();
+        self.labels.add_new(connection).await
+    }
+
     /// The stream repeats changes from before a snapshot. All that it will pass was done by transactions from `horizon` on.
     pub(super) fn rewind(&mut self, horizon: u32) {
         self.layouts.iter_mut().for_each(|(id, layout)| *layout = Layout::first(*id, layout.name));
@@ -285,6 +300,7 @@ impl Contents {
         config: &PostgresConfig,
         listing: &Listing,
     ) -> Result<(), Error> {
+        self.refuse_unlogged(connection, config, listing).await?;
         let [horizon] =
             connection.query_one("SELECT txid_snapshot_xmin(txid_current_snapshot()) % 4294967296").await?;
         let definitions =
@@ -303,7 +319,7 @@ impl Contents {
                 if let Some(reason) = columns.change(before, horizon) {
                     self.mark(key, reason);
                 } else if columns.captured.iter().any(|column| renamed.contains(&column.type_id)) {
-                    self.mark(key, "has an enum with a renamed label");
+                    self.mark(key, RELABELED);
                 } else if definition.file != before.file
                     && !has_same_rows(connection, leaf, horizon, columns.added(before, horizon)).await?
                 {
@@ -317,16 +333,43 @@ impl Contents {
         self.horizon = horizon.parse().ok();
         self.stored.take();
         let left: BTreeSet<u32> = earlier.into_values().map(|layout| layout.name).collect();
-        self.review_names(connection, config, listing, &left).await?;
+        self.review_names(config, listing, &left)?;
         left.into_iter().for_each(|key| self.mark(key, GONE));
+        Ok(())
+    }
+
+    /// PostgreSQL sends nothing of an unlogged table. It must neither have the name of a captured table, nor be a partition of one.
+    async fn refuse_unlogged<P: Platform>(
+        &self,
+        connection: &mut Connection<P>,
+        config: &PostgresConfig,
+        listing: &Listing,
+    ) -> Result<(), Error> {
+        let query = "SELECT nspname, relname, (SELECT inhparent FROM pg_inherits WHERE relispartition AND inhrelid = c.oid) \
+                     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relpersistence = 'u' AND relkind = 'r'";
+        for [schema, name, parent] in connection.query(query).await? {
+            let parent = parent.parse::<u32>().ok().and_then(|id| listing.relations.get(&id));
+            let whole = parent.and_then(|parent| listing.published_as(parent));
+            let way_out = if whole.is_some_and(|whole| config.captures(&whole.schema, &whole.name)) {
+                "detach it"
+            } else if self.names.contains_key(&checksum(&schema, &name)) && config.captures(&schema, &name) {
+                "leave it out of table.include.list or add it to table.exclude.list"
+            } else {
+                continue;
+            };
+            return Err(Error::Fatal(format!(
+                "the table {schema}.{name} is unlogged, so its changes would not be captured. Run `ALTER TABLE {} SET LOGGED` and start \
+                 the worker again, which takes a snapshot of the table. To stop capturing it, {way_out}",
+                catalog::quoted(&schema, &name)
+            )));
+        }
         Ok(())
     }
 
     /// Decides about the names under which nothing is captured now. The topic of a table that is gone loses its rows, and that of a
     /// table that merely is no longer captured keeps them. `left` are the names that have just lost a table.
-    async fn review_names<P: Platform>(
+    fn review_names(
         &mut self,
-        connection: &mut Connection<P>,
         config: &PostgresConfig,
         listing: &Listing,
         left: &BTreeSet<u32>,
@@ -336,9 +379,6 @@ impl Contents {
         if others.is_empty() {
             return Ok(());
         }
-        let query = "SELECT nspname, relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace WHERE relpersistence = 'u'";
-        let unlogged: BTreeSet<u32> =
-            connection.query(query).await?.iter().map(|[schema, name]| checksum(schema, name)).collect();
         let tables: BTreeMap<u32, &Relation> =
             listing.relations.values().map(|table| (checksum(&table.schema, &table.name), table)).collect();
         let is_published = |table: &Relation| {
@@ -351,7 +391,7 @@ impl Contents {
         let is_manual = config.publishing != Publishing::Filtered;
         for key in others {
             let Some(named) = self.names.get_mut(&key) else { continue };
-            let is_wanted = config.captures(&named.schema, &named.name) && !unlogged.contains(&key);
+            let is_wanted = config.captures(&named.schema, &named.name);
             let is_kept = match tables.get(&key) {
                 _ if !is_wanted => false,
                 Some(table) if table.id == named.id && !table.is_listed => false,

@@ -25,6 +25,14 @@ impl Labels {
         self.0.iter().map(|(id, (newest, sum))| format!("{id}:{newest}:{sum}")).collect::<Vec<_>>().join(" ")
     }
 
+    /// Takes note of new labels before rows with them are written, so that the next update notices if one is renamed.
+    pub(super) async fn add_new<P: Platform>(&mut self, connection: &mut Connection<P>) -> Result<(), Error> {
+        let mut now = Labels(self.0.clone());
+        let renamed = now.update(connection).await?;
+        self.0.extend(now.0.into_iter().filter(|(id, _)| !renamed.contains(id)));
+        Ok(())
+    }
+
     /// Reads the labels again. Returns the enums with a renamed one, and the arrays and domains that are made of them.
     pub(super) async fn update<P: Platform>(
         &mut self,
