@@ -110,6 +110,16 @@ impl<P: Platform> Shared<P> {
         self.take_inventory(&found, &existing).await?;
         // One that is missing now stays: the metadata may be stale, and a recreation must be noticed.
         let mut topics = self.topics.borrow().clone();
+        let is_gone =
+            |name: &&TopicName| !found.contains_key(*name) && existing.contains_key(&config.remote(name));
+        for name in topics.keys().filter(is_gone) {
+            tracing::error!(
+                "{config}: {} no longer lists {name}. If it was deleted, {} may lack its last records. Add it to topics.exclude, or delete \
+                 the remote topic",
+                config.source,
+                config.remote(name)
+            );
+        }
         let mirrored = |topic: &MetadataTopic, remote: &MetadataTopic| Mirrored {
             ids: Ids { source: topic.id, remote: remote.id },
             partitions: topic.partitions.len().min(remote.partitions.len()),

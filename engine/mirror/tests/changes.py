@@ -60,6 +60,15 @@ class Changes(Flow):
         mirror.send_signal(signal.SIGCONT)
         self.fails(mirror, f"new-{self.topic}/0 {DELETED}")
 
+    def test_the_status_is_unknown_after_a_topic_is_deleted(self):
+        self.stop(self.mirrored(10))
+        write(self.east, self.topic, range(10, 15))
+        delete(self.east, self.topic)
+        self.assertIn(f"would lose is unknown. For {self.topic}/0, the topic was deleted, perhaps", self.verdict()[0])
+        self.assertEqual(self.status().returncode, 1)
+        delete(WEST, self.remote)
+        self.assertEqual(self.status().returncode, 0)
+
     def test_a_topic_that_is_replaced(self):
         self.stop(self.mirrored(10))
         delete(self.east, self.topic)

@@ -267,7 +267,7 @@ class Positions(Flow):
         mirror = self.start(**{"on.source.loss": "continue"})
         self.await_copies(50)
         self.stop(mirror)
-        self.assertIn(f"would lose 0 records. The mirror has missed 60 offsets of {self.topic}/1 for good.", self.verdict()[0])
+        self.assertIn(f"would lose 0 records. The mirror has missed up to 60 offsets of {self.topic}/1 for good.", self.verdict()[0])
 
     def test_a_deleted_remote_topic_is_copied_again_and_its_checkpoints_are_reset(self):
         mirror = self.mirrored(1000)

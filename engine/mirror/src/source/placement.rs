@@ -220,7 +220,14 @@ impl<P: Platform> MirrorSource<P> {
                     let what = format!(
                         "{count} offsets of {partition} ({lost} to {last}) were deleted before they were mirrored"
                     );
-                    self.loss(&partition, &what, "continue without them")?;
+                    // A killed process has copied more than it has stored.
+                    let is_stored = self.stored.contains_key(&stored_as(&shared.config.source, &partition));
+                    let doubt = if is_stored {
+                        ", or at least before the mirror had stored its position"
+                    } else {
+                        ""
+                    };
+                    self.loss(&partition, &(what + doubt), "continue without them")?;
                 }
                 Some(lost) => {
                     let what = format!("{partition} ends before offset {lost}, up to which it was mirrored");

@@ -112,6 +112,13 @@ pub(super) async fn gather<P: Platform>(
         (partition, evidence)
     };
     let mut all: BTreeMap<_, _> = partitions.into_iter().zip(remotes).map(evidence).collect();
+    let is_deleted = |one: &&TopicPartition| {
+        is_mirrored(&one.topic)
+            && !mirrored.contains_key(&one.topic)
+            && target.1.contains_key(&config.remote(&one.topic))
+    };
+    let deleted = || Evidence { obstacle: Some(Doubt::SourceDeleted), ..Evidence::default() };
+    all.extend(before.iter().filter(is_deleted).map(|partition| (partition.clone(), deleted())));
     // Of a hidden topic, only the first partition and those that were mirrored before are known.
     before.extend(sight.hidden.iter().map(|name| TopicPartition::new(name.as_str(), 0)));
     before.retain(|one| sight.hidden.contains(&one.topic) && is_mirrored(&one.topic));

@@ -23,7 +23,7 @@ pub struct PartitionStatus {
     pub end: Option<Offset>,
     /// The first offset that is not known to be mirrored. If there is none, `doubt` says why.
     pub mirrored: Option<Offset>,
-    /// How many offsets were never mirrored, and never will be.
+    /// How many offsets the source no longer has, without evidence that they were mirrored.
     pub missed: Option<u64>,
     /// The age of the record at `mirrored`, by its timestamp.
     pub age: Option<Duration>,
@@ -38,6 +38,7 @@ pub enum Doubt {
     SourceDenied,
     CopyDenied,
     Unreadable,
+    SourceDeleted,
     SourceReplaced,
     SourceTruncated,
     SourceRewritten,
@@ -56,6 +57,7 @@ impl fmt::Display for Doubt {
             Doubt::SourceDenied => "the topic cannot be read because of an ACL; allow Read on it, or add it to topics.exclude",
             Doubt::CopyDenied => "the remote topic cannot be read because of an ACL; allow Read on it",
             Doubt::Unreadable => "the partition, its copy or the mirror's offsets cannot be read",
+            Doubt::SourceDeleted => "the topic was deleted, perhaps before all of it was mirrored; add it to topics.exclude, or delete the remote topic",
             Doubt::SourceReplaced => "the topic was deleted and created again",
             Doubt::SourceTruncated => "the source ends before the offset up to which it was mirrored",
             Doubt::SourceRewritten => "the source has other records than those that were mirrored",
@@ -76,14 +78,11 @@ fn acknowledged(evidence: &Evidence) -> Result<Offset, Doubt> {
     let last = evidence.syncs.last();
     let known = evidence.position.max(last.map(|(upstream, _)| upstream.next()));
     match known {
-        _ if remote.end == Offset::ZERO
-            && (evidence.is_same_remote != Some(true) || evidence.is_same_source == Some(false)) =>
-        {
-            // The copy will begin at the start of the log. What was deleted before it was mirrored stays in the lag.
-            let reached = evidence.position.filter(|_| evidence.is_same_source != Some(false));
-            Ok(reached.or(evidence.owed_from).map_or(source.start, |owed| owed.min(source.start)))
-        }
         _ if evidence.is_same_source == Some(false) => Err(Doubt::SourceReplaced),
+        _ if remote.end == Offset::ZERO && evidence.is_same_remote != Some(true) => {
+            // The copy will begin at the start of the log. What was deleted before it was mirrored stays in the lag.
+            Ok(evidence.position.or(evidence.owed_from).map_or(source.start, |owed| owed.min(source.start)))
+        }
         _ if evidence.is_same_remote == Some(false) => Err(Doubt::CopyReplaced),
         _ if last.is_some_and(|(_, downstream)| *downstream >= remote.end) => Err(Doubt::CopyTruncated),
         Some(known) if known > source.end => Err(Doubt::SourceTruncated),
@@ -260,6 +259,10 @@ mod tests {
             (Evidence { source: None, ..usual() }, Err(Doubt::Unreadable)),
             (Evidence { obstacle: Some(Doubt::SourceDenied), ..usual() }, Err(Doubt::SourceDenied)),
             (Evidence { is_same_source: Some(false), ..usual() }, Err(Doubt::SourceReplaced)),
+            (
+                Evidence { is_same_source: Some(false), remote: Some(Offset(0)..Offset(0)), ..usual() },
+                Err(Doubt::SourceReplaced),
+            ),
             (Evidence { is_same_remote: Some(false), ..usual() }, Err(Doubt::CopyReplaced)),
             (Evidence { remote: Some(Offset(0)..Offset(5)), ..usual() }, Err(Doubt::CopyTruncated)),
             (Evidence { source: Some(Offset(0)..Offset(7)), ..usual() }, Err(Doubt::SourceTruncated)),

@@ -152,7 +152,7 @@ fn missed(partitions: &[PartitionStatus]) -> String {
     match format::total(own.iter().filter_map(|one| one.missed)) {
         0 => String::new(),
         total => format!(
-            " The mirror has missed {} of {} for good.",
+            " The mirror has missed up to {} of {} for good.",
             format::plural(total, "offset"),
             some_of(&own)
         ),
