@@ -243,7 +243,10 @@ impl<P: Platform> Injector<'_, P> {
                 Victim::Client(client) => firing.clients.push(client),
             }
             match turn {
-                Ok(turn) => firing.turns.push(turn),
+                Ok((turn, ended)) => {
+                    firing.turns.push(turn);
+                    firing.failure = ended.err().or(firing.failure);
+                }
                 Err(why) => firing.failure = Some(why),
             }
         }
@@ -253,14 +256,14 @@ impl<P: Platform> Injector<'_, P> {
         firing
     }
 
-    /// Begins a fault, waits, and ends it. Returns when it was active.
+    /// Begins a fault, waits, and ends it. Returns when it was active, and whether it was ended.
     async fn strike(
         &self,
         fault: &str,
         injection: &Injection,
         victim: Victim,
         duration: Option<Duration>,
-    ) -> Result<Span, String> {
+    ) -> Result<(Span, Result<(), String>), String> {
         let (director, action, start) = (self.director, &injection.action, self.director.now());
         let (begun, must_end) = match victim {
             Victim::Node(id) => self.hook(fault, action, Edge::Begin, id).await,
@@ -284,7 +287,7 @@ impl<P: Platform> Injector<'_, P> {
         if *action != Action::Remove {
             self.absent.borrow_mut().remove(&victim);
         }
-        begun.and(ended).map(|()| turn)
+        begun.map(|()| (turn, ended))
     }
 
     /// Calls a hook, and says whether it has started. If it fails, nobody knows the state of the cluster, so the load stops.

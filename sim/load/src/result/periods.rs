@@ -59,7 +59,13 @@ pub(super) fn of<'a>(run: &'a Run, outages: &BTreeMap<Place, Vec<Span>>) -> Vec<
             let nodes = format::listed(untouched.iter().map(|id| format!("node {id}")));
             (!untouched.is_empty()).then(|| format!("its hook ran, but clients saw no effect on {nodes}"))
         };
-        Period { firing, plan, action, felt, no_effect: firing.failure.clone().or_else(unseen) }
+        Period {
+            firing,
+            plan,
+            action,
+            felt,
+            no_effect: firing.failure.clone().filter(|_| firing.turns.is_empty()).or_else(unseen),
+        }
     };
     run.injected.firings.iter().map(period).collect()
 }

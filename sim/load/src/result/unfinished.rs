@@ -29,6 +29,10 @@ impl Judgement<'_> {
                 operations::named(period.action.name(), name),
                 format::time(run.schedule.end.since(period.firing.span.start))
             ));
+        } else if let Some(why) = own()
+            .find_map(|period| period.firing.failure.as_ref().filter(|_| !period.firing.turns.is_empty()))
+        {
+            return Some(format!("fault {name} did not finish: {why}"));
         } else if fault.optional {
             return None;
         }
