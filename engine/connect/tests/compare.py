@@ -37,7 +37,9 @@ class Program:
         created = {"topic.creation.default.partitions": 3, "topic.creation.default.replication.factor": 1}
         connector = {"name": name, "slot.name": name, "topic.prefix": "shop", **created, **connector}
         for file, settings in [("worker", worker), ("connector", connector)]:
-            (folder / f"{file}.properties").write_text("".join(f"{name}={value}\n" for name, value in settings.items()), "latin-1")
+            # Kafka reads Latin-1 and Tribunal reads UTF-8, but both read escapes.
+            text = "".join(f"{name}={value}\n" for name, value in settings.items())
+            (folder / f"{file}.properties").write_text("".join(one if one.isascii() else f"\\u{ord(one):04x}" for one in text))
         self.log = folder / "log"
         log = stack.enter_context(self.log.open("w"))
         self.process = subprocess.Popen([*command, "worker.properties", "connector.properties"], cwd=folder, stdout=log, stderr=log)
