@@ -22,7 +22,7 @@ pub(crate) use print::{counts_entries, print, print_with_maps};
 pub(crate) use values::{decode, encode};
 
 /// The compiler searches the text for the line of each error. Above this product of declarations and bytes, it gets no text.
-const MAX_SEARCH: usize = 50_000_000;
+const MAX_SEARCH: usize = 10_000_000;
 
 /// A file that clients import without a reference to it.
 pub(crate) fn known(name: &str) -> Option<File> {
