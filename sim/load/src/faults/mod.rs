@@ -227,7 +227,7 @@ impl<P: Platform> Injector<'_, P> {
                 Either::Left((turn, _)) => turn,
                 Either::Right((never, _)) => match never {},
             };
-            let was_silent = turn.as_ref().is_ok_and(|turn| witness.saw_it_stop(turn.length()));
+            let was_silent = turn.as_ref().is_ok_and(|(turn, _)| witness.saw_it_stop(turn.length()));
             Some((victim, turn, was_silent))
         };
         for struck in join_all(turns.into_iter().map(strike)).await {

@@ -104,10 +104,9 @@ fn a_pipe_without_a_writer_is_refused() {
         format!("{bench} --client pipe"),
         format!("{bench} --client trust.properties"),
         format!("{bench} --client provided.properties"),
-        format!("{bench} --hooks pipe"),
+        format!("{bench} limits.toml --hooks pipe"),
         format!("{bench} --driver pipe workload.yaml"),
-        format!("{bench} pipe.yaml"),
-        "run limits.toml --profile pipe".to_owned(),
+        format!("{bench} --profile pipe"),
         "try --port 0 --input orders=pipe -- true".to_owned(),
         "try --port 0 --input orders=orders.jsonl --schema pipe.avsc -- true".to_owned(),
         "serve --port 0 --config pipe".to_owned(),
@@ -130,10 +129,8 @@ fn a_pipe_without_a_writer_is_refused() {
                     config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
                     security.protocol=${file:pipe:protocol}\n";
                 write(&folder, "provided.properties", provided);
-                let said = refusal(
-                    &folder,
-                    &format!("mkfifo pipe pipe.yaml pipe.avsc && exec timeout 60 \"$0\" {command}"),
-                );
+                let said =
+                    refusal(&folder, &format!("mkfifo pipe pipe.avsc && exec timeout 60 \"$0\" {command}"));
                 let names_the_cause =
                     said.contains("no process writes to") || said.contains("not a regular file");
                 assert!(said.contains("pipe") && names_the_cause, "{command}: {said}");
