@@ -18,12 +18,35 @@ fn text(value: &Value) -> &str {
     value.as_str().expect("a string")
 }
 
+/// The schema without each default of `null` whose field cannot be null.
+fn without_invalid_defaults(schema: &Value) -> Value {
+    let is_null = |type_: &Value| type_ == "null" || type_["type"] == "null";
+    let may_be_null =
+        |type_: &Value| is_null(type_) || type_.as_array().is_some_and(|all| all.iter().any(is_null));
+    match schema {
+        Value::Array(all) => all.iter().map(without_invalid_defaults).collect(),
+        Value::Object(keys) => keys
+            .iter()
+            .filter(|(key, value)| *key != "default" || !value.is_null() || may_be_null(&schema["type"]))
+            .map(|(key, value)| (key.clone(), without_invalid_defaults(value)))
+            .collect(),
+        other => other.clone(),
+    }
+}
+
 #[test]
-fn compatibility_is_that_of_avro_for_java() {
+fn compatibility_is_that_of_avro_for_java_except_that_an_invalid_default_is_none() {
     for answer in answers() {
         let (old, new) = (text(&answer["schema"]), text(&answer["next"]));
-        let ours = [reads("AVRO", new, old), reads("AVRO", old, new)];
-        assert_eq!(ours, ["backward", "forward"].map(|way| Ok(answer[way] == true)), "{old}\n{new}");
+        for (way, reader, writer) in [("backward", new, old), ("forward", old, new)] {
+            // A schema can begin with a comment.
+            let written: Value =
+                serde_json::from_str(&reader[reader.find(['{', '[']).unwrap_or(0)..]).expect("JSON");
+            let valid = without_invalid_defaults(&written);
+            let expected = answer[way] == true
+                && (valid == written || reads("AVRO", &valid.to_string(), writer) == Ok(true));
+            assert_eq!(reads("AVRO", reader, writer), Ok(expected), "{reader}\n{writer}");
+        }
     }
 }
 

@@ -166,6 +166,8 @@ fn a_token_is_read_for_each_login() {
 
 #[test]
 fn a_setting_that_cannot_be_honoured_is_refused_without_its_value() {
+    let large = tempfile::NamedTempFile::new().unwrap();
+    large.as_file().set_len((4 << 20) + 1).unwrap();
     for (text, cause) in [
         ("sasl.password=hunter2", "`security.protocol` is missing"),
         ("security.protocol=hunter2", "must be one of PLAINTEXT, SSL"),
@@ -184,7 +186,8 @@ fn a_setting_that_cannot_be_honoured_is_refused_without_its_value() {
         ("security.protocol=SSL|sasl.client.callback.handler.class=a.B", "Java classes"),
         ("security.protocol=SSL|ssl.crl.location=a", "revocation"),
         ("security.protocol=SSL|ssl.ca.location=-----BEGIN hunter2", "must name a file"),
-        ("security.protocol=SSL|ssl.ca.location=/dev/zero", "larger than 4 MiB"),
+        ("security.protocol=SSL|ssl.ca.location=/dev/zero", "not a regular file"),
+        (&format!("security.protocol=SSL|ssl.ca.location={}", large.path().display()), "larger than 4 MiB"),
         ("security.protocol=SSL|ssl.ca.pem=hunter2", "no certificate"),
     ] {
         assert_refused(Security::new(text.split('|').map(|one| one.split_once('=').unwrap())), cause);
