@@ -90,6 +90,7 @@ kcat_client() {
 bootstrap=
 need_cluster() {
     [ -z "$server" ] || return 0
+    : >"$work/out"
     "$tribunal" serve --brokers 3 --port 0 --judge --log-level warn >"$work/out" 2>"$work/err" &
     server=$!
     for _ in $(seq 300); do

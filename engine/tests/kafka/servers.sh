@@ -68,6 +68,7 @@ serve_tribunal() {
 
 # start_tribunal TRIBUNAL OPTION...
 start_tribunal() {
+    : >"$work/out"
     "$1" serve "${@:2}" --log-level error >"$work/out" 2>"$work/err" &
     servers+=($!)
     for _ in $(seq 300); do
